@@ -9,6 +9,7 @@ import { ListMultipartUploadsCommand, S3Client, type S3ClientConfig } from '@aws
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { systemClock } from '../../src/core/base/system-clock.ts';
 import { type Backup, joinCluster } from '../../src/library/entry/index.ts';
+import { adminCalls } from '../../src/library/frameworks/console/admin.ts';
 import { verifyBackup, writeBackup } from '../../src/library/node/backups/format.ts';
 import { StoredLog } from '../../src/library/node/backups/log/stored-log.ts';
 import { pruneChains } from '../../src/library/node/backups/pruner.ts';
@@ -16,7 +17,7 @@ import { TimeLimit } from '../../src/library/node/backups/time-limit.ts';
 import { backupBucket } from '../../src/library/stores/s3.ts';
 import { Bucket } from '../../src/library/stores/system-bucket.ts';
 import { minioAccess, startMinio } from '../support/minio.ts';
-import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { hasProgram } from '../support/requirements.ts';
 import { VirtualClock } from '../support/virtual-clock.ts';
 
@@ -244,6 +245,41 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
     },
   );
 
+  test('a node that restarts with a wrong key works, but is not ready, and says why', async () => {
+    const { store, bucket } = await fresh();
+    const [dataDir, port] = [scratch(), await freePorts(1)];
+    const address = `127.0.0.1:${port}`;
+    const start = async (given: { store: typeof store }) => {
+      const quiet = { handleSignals: false, logger: {} };
+      const node = await joinCluster({
+        name: 'shop',
+        dataDir,
+        address,
+        peers: [address],
+        backups: { store: given.store },
+        ...quiet,
+      });
+      onTestFinished(() => node.close());
+      await node.map('m').set('k', 'v');
+      return node;
+    };
+    const first = await start({ store });
+    await expect.poll(() => first.health().isReady).toBe(true);
+    await first.close();
+
+    const node = await start(
+      open({ ...minio.config, credentials: minioAccess().credentials }, bucket),
+    );
+    await expect.poll(() => node.health().problem).toContain('SignatureDoesNotMatch');
+    expect(node.health().isReady).toBe(false);
+    expect(node.health().problems).toMatchObject([{ name: 'BACKUP_FAILING' }]);
+    // The console sends only the message of an ApiError to `kontiki backup now`.
+    await expect(adminCalls(node).backup!({})).rejects.toMatchObject({
+      name: 'ApiError',
+      message: expect.stringContaining('SignatureDoesNotMatch'),
+    });
+  });
+
   test('the last backup but one is restored, and the replaced data then waits', async () => {
     const { store, files } = await fresh();
     const directory = scratch();
@@ -296,6 +332,16 @@ describe('on a server that misbehaves', () => {
   ])('the answer %j is not an empty bucket', async text => {
     const { store } = await served((_, response) => response.end(text));
     await expect(store.load()).rejects.toThrow('no complete list');
+  });
+
+  test.each([
+    [403, true],
+    [404, true],
+    [429, false],
+    [503, false],
+  ])('whether the status %i is a refusal, and no outage', async (status, isRefusal) => {
+    const { files } = await served((_, response) => response.writeHead(status).end());
+    expect((await files.refusal()) !== null).toBe(isRefusal);
   });
 
   test.each(['PUT', 'GET'])(

@@ -110,6 +110,7 @@ function catalogOf(place: BucketPlace): Catalog {
   return {
     list: (signal, chosen) => listBackups(new Bucket(place, signal), chosen),
     newestFirst: signal => newestFirst(new Bucket(place, signal)),
+    refusal: signal => new Bucket(place, signal).refusal(),
     segments: signal => segmentFilesOf(place, signal),
     only: id => ({ load: async ({ signal }) => new Bucket(place, signal).read(id) }),
     async readRecords(signal) {

@@ -17,6 +17,7 @@ import {
 import { onAbort } from '../../core/base/abort.ts';
 import { messageOf } from '../../core/base/errors.ts';
 import { systemClock } from '../../core/base/system-clock.ts';
+import { BucketError } from '../node/backups/catalog.ts';
 import { HEADER_BYTES_MAX } from '../node/backups/format.ts';
 import type { BackupFiles } from './system-backup-files.ts';
 
@@ -40,6 +41,8 @@ const ABORT_MS = 5000;
 const RANGE_NOT_SATISFIABLE = 416;
 /** The service's codes for an object that is archived, or that this client may not read. */
 const REFUSALS = ['InvalidObjectState', 'AccessDenied'];
+/** The statuses for wrong credentials and for a missing bucket. An outage has others, or none. */
+const WRONG_SETTINGS = [401, 403, 404];
 
 type Send<T> = (options: { readonly abortSignal: AbortSignal }) => Promise<T>;
 
@@ -133,6 +136,19 @@ export class Bucket implements BackupFiles {
     return REFUSALS.includes(Object(error).cause?.name);
   }
 
+  /** Resolves to the error if the service refuses a listing because of the client's settings, and otherwise to null. */
+  async refusal(): Promise<string | null> {
+    try {
+      await this.pages('files').next();
+      return null;
+    } catch (error) {
+      const { name, $metadata } = Object(Object(error).cause);
+      const isWrong =
+        name === 'CredentialsProviderError' || WRONG_SETTINGS.includes($metadata?.httpStatusCode);
+      return isWrong ? messageOf(error) : null;
+    }
+  }
+
   async remove(name: string): Promise<void> {
     const command = new DeleteObjectCommand(this.#object(name));
     await this.#request('delete', name, options => this.#client.send(command, options));
@@ -211,7 +227,7 @@ export class Bucket implements BackupFiles {
         send({ abortSignal: stop.signal }).then(resolve, reject);
       });
     } catch (cause) {
-      throw new Error(`can't ${verb} ${this.locate(name)} (${reasonOf(cause)})`, { cause });
+      throw new BucketError(`can't ${verb} ${this.locate(name)} (${reasonOf(cause)})`, { cause });
     } finally {
       timer.cancel();
       forget();

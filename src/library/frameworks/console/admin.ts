@@ -3,6 +3,7 @@
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { MemberName } from '../../../shared/console/api.ts';
 import { ApiError, type ConsoleSource } from '../../../shared/console/source.ts';
+import { BucketError } from '../../node/backups/catalog.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
 import { apiErrorOf } from './api-error.ts';
@@ -61,14 +62,20 @@ export async function logged<Answer>(
   try {
     return await run();
   } catch (error) {
-    // The error of a backup store may have its credentials, so the handler only logs it.
-    const failure = error instanceof KontikiError ? apiErrorOf(error) : error;
+    const failure = failureOf(error);
     if (failure instanceof ApiError)
       inspector.warn(
         `console: ${command} has failed: ${logsReason ? failure.message : failure.code}`,
       );
     throw failure;
   }
+}
+
+/** The error of a user's backup store may have its credentials, so the handler only logs it. */
+function failureOf(error: unknown): unknown {
+  if (error instanceof BucketError)
+    return new ApiError('UNAVAILABLE', `The node ${error.message}.`);
+  return error instanceof KontikiError ? apiErrorOf(error) : error;
 }
 
 function memberOf({ inspector }: Node, given: string): MemberName {

@@ -47,7 +47,12 @@ export interface Catalog extends LineageRecords {
   removeRecord(cluster: number, signal: AbortSignal): Promise<void>;
   /** A store whose load() returns this backup. */
   only(id: string): Pick<BackupStore, 'load'>;
+  /** For a bucket: the error if the service refuses this node's credentials or the bucket's name. Null after any other outcome. */
+  refusal?(signal: AbortSignal): Promise<string | null>;
 }
+
+/** A failed request to a bucket. Unlike the error of a user's store, its message has no secret. */
+export class BucketError extends Error {}
 
 /** By a store's load(): a wrapper that replaces it, for example to decrypt, must not be bypassed. */
 export const CATALOGS = new WeakMap<BackupStore['load'], Catalog>();

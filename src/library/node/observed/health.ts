@@ -60,14 +60,14 @@ export function healthOf(
 
 /**
  * Keeps a node with automatic membership unready after its start, until the cluster has recorded its list and finished
- * the pending removals. A rollout that went on before that could cost the quorum.
+ * the pending removals, and while its bucket refuses it. A rollout that went on could cost the quorum or the backups.
  */
 export class RolloutGate {
   #hasPassed = false;
 
-  apply(health: Health, { declared }: NodeMembership): Health {
+  apply(health: Health, { declared }: NodeMembership, bucketWait: string | null): Health {
     if (this.#hasPassed || declared === undefined || !health.isReady) return health;
-    const problem = declared.rolloutWait;
+    const problem = declared.rolloutWait ?? bucketWait;
     this.#hasPassed = problem === null;
     return { ...health, isReady: problem === null, problem };
   }

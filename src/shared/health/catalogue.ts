@@ -287,7 +287,8 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice: {
       server:
         'Choose one cluster. Stop the members of the other, move their data directories away, and start them again.',
-      library: 'Only one cluster may go on.',
+      library:
+        'If they are two environments, give each its own backup location. Otherwise only one cluster may go on.',
     },
     steps: byDisks(
       'Instances move to one of the clusters by themselves, if they can.',

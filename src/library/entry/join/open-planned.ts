@@ -42,7 +42,8 @@ export async function openPlanned(
   const node = await (members === null
     ? openIsolatedOnDisk(options, logger, signal)
     : openOnDisk(options, members, logger, signal, plan.recoverFrom));
-  if (members?.declared) void warnOfPodOrder(node, process.env, systemClock, warn);
+  if ((members?.declared?.length ?? 0) > 1)
+    void warnOfPodOrder(node, process.env, systemClock, warn);
   allowReloads(node, logger);
   return node;
 }

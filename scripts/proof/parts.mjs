@@ -181,7 +181,8 @@ export function proofParts(isNight) {
     platforms: {
       deployment: step(120, platform('deployment')),
       'app-chart': step(45, platform('with-disks', 'unedited')),
-      seats: step(45, platform('with-disks', 'seats', 'compose')),
+      'run-chart': step(45, platform('with-disks', 'run', 'run-compose')),
+      seats: step(45, platform('with-disks', 'seats', 'corrections', 'compose')),
       chart: step(120, platform('server', 'kubernetes', 'kubernetes-dns-cache')),
       compose: step(30, platform('server', 'compose')),
       systemd: step(60, platform('systemd')),

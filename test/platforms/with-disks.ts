@@ -1,22 +1,27 @@
 // Applications with disks on the real platforms, by the commands of the manual. Arguments choose parts:
-//   npx tsx test/platforms/with-disks.ts unedited seats compose
-// Needs root, minio, sqlite3 and the programs that lab/lab.ts names. After a failure the logs stay.
+//   npx tsx test/platforms/with-disks.ts unedited seats corrections compose run run-compose
+// Needs root, minio, sqlite3, Go and the programs that lab/lab.ts names. After a failure the logs stay.
 
 import { join } from 'node:path';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { step } from './deployment/steps.ts';
 import { Lab } from './lab/lab.ts';
 import { liveOnCompose } from './with-disks/compose.ts';
-import { buildSeats, buildShop } from './with-disks/projects.ts';
+import { liveWithCorrections } from './with-disks/corrections.ts';
+import { buildPocketBase, buildSeats, buildShop } from './with-disks/projects.ts';
+import { liveUnderRun, liveUnderRunOnCompose } from './with-disks/run.ts';
 import { liveAsSeats } from './with-disks/seats.ts';
 import { liveUnedited } from './with-disks/unedited.ts';
 
-const kubernetes = (directory: string, images: string) =>
-  Lab.kubernetes(directory, { images, nodes: 3, dnsCacheSeconds: 0 });
+const kubernetes = (nodes: number) => (directory: string, images: string) =>
+  Lab.kubernetes(directory, { images, nodes, dnsCacheSeconds: 0 });
 
 const PARTS = {
-  unedited: { build: buildShop, start: kubernetes, live: liveUnedited },
-  seats: { build: buildSeats, start: kubernetes, live: liveAsSeats },
+  unedited: { build: buildShop, start: kubernetes(3), live: liveUnedited },
+  seats: { build: buildSeats, start: kubernetes(3), live: liveAsSeats },
+  corrections: { build: buildSeats, start: kubernetes(1), live: liveWithCorrections },
+  run: { build: buildPocketBase, start: kubernetes(1), live: liveUnderRun },
+  'run-compose': { build: buildPocketBase, start: Lab.compose, live: liveUnderRunOnCompose },
   compose: { build: buildShop, start: Lab.compose, live: liveOnCompose },
 };
 

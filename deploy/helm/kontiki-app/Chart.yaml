@@ -1,6 +1,6 @@
 apiVersion: v2
 name: kontiki-app
-description: A Node application whose replicas are the nodes of its own database
+description: An application whose replicas are the nodes of its own database
 type: application
 version: 0.12.0
 kubeVersion: ">=1.30.0-0"

@@ -46,6 +46,7 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     ['the manual', OF_MANUAL],
     ['the reference', OF_MANUAL + OF_REFERENCE],
     ['the example', OF_EXAMPLE],
+    ['kontiki run', samplesOf('docs/operate/deploy-run.md', 'yaml')[0]!.text],
   ])('the values of %s pass the lint, and have at most 15 lines', (_, text) => {
     run('helm', 'lint', '--strict', CHART, ...valuesArgs(text));
     expect(text.trim().split('\n').length).toBeLessThanOrEqual(15);
@@ -70,7 +71,7 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
   });
 
   test('the reference names each variable, and the guides read those that are meant for the program', () => {
-    const names = Object.keys(variablesOf('import: true'));
+    const names = Object.keys({ ...variablesOf('import: true'), ...variablesOf('run: true') });
     const reference = textOf('docs/reference/helm-app.md');
     expect(names.filter(name => !reference.includes(`\`${name}\``))).toEqual([]);
     for (const guide of ['guide/orms', 'reference/preload']) {
@@ -85,6 +86,23 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
       ])
         expect(code.join()).toContain(name);
     }
+  });
+
+  test('kontiki run gets its directory, location, release and probes', () => {
+    expect(variablesOf('run: true')).toMatchObject({
+      KONTIKI_DATA_DIR: '/data/node',
+      KONTIKI_BACKUP: 's3://backups/live/shop',
+      KONTIKI_RELEASE: { fieldRef: { fieldPath: "metadata.labels['controller-revision-hash']" } },
+    });
+    // The application gets all other variables, and may have a DATA_DIR of its own.
+    expect(variablesOf('{ run: true, env: { DATA_DIR: /data/app } }').DATA_DIR).toBe('/data/app');
+    const withBackup = (backup: string) =>
+      variablesOf(`{ run: true, backup: { bucket: "", ${backup} } }`);
+    expect(withBackup('existingClaim: a').KONTIKI_BACKUP).toBe('/backups');
+    expect(withBackup('required: false')).not.toHaveProperty('KONTIKI_BACKUP');
+    const [{ readinessProbe, livenessProbe }] = podOf(render('run: true')).spec.containers;
+    expect(readinessProbe.httpGet.path).toBe('/_kontiki/ready');
+    expect(livenessProbe.httpGet.path).toBe('/_kontiki/live');
   });
 
   test('the pods start side by side, stop gracefully, and are spread and protected', () => {
@@ -160,7 +178,10 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
       ingressClassName: 'nginx',
       tls: [{ secretName: 'certificate', hosts: ['shop.example.com'] }],
     });
-    expect(JSON.stringify(objects['Role/shop-prepare'])).not.toContain('secrets');
+    const { rules } = objects['Role/shop-prepare'];
+    expect(
+      rules.filter((rule: { resources: string[] }) => rule.resources[0] === 'secrets'),
+    ).toMatchObject([{ resourceNames: ['shop-backups', 'own'], verbs: ['get'] }]);
     for (const pod of [spec, ...jobsOf(objects).map(job => job.spec.template.spec)])
       expect(pod).toMatchObject({
         tolerations: [{ key: 'disks' }],
@@ -182,6 +203,8 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     ['port: 7000', 'must differ'],
     ['preStopSeconds: 70', 'must be longer'],
     ['env: { DATA_DIR: data }', 'remove env.DATA_DIR'],
+    ['{ run: true, import: true }', 'kontiki replace'],
+    ['{ run: true, env: { KONTIKI_RELEASE: a } }', 'remove env.KONTIKI_RELEASE'],
     ['fullnameOverride: 1shop', 'must begin with a letter'],
   ])('%s is refused', (changes, text) => expect(() => render(changes)).toThrow(text));
 
@@ -204,6 +227,11 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
 });
 
 // Helm warns of a symbolic link at each command.
-test.each(['api.mjs', 'bootstrapped.mjs'])('both charts have the same %s', name => {
-  expect(textOf(`${CHART}/files/${name}`)).toBe(textOf(`deploy/helm/kontiki/files/hooks/${name}`));
-});
+test.each(['api.mjs', 'bootstrapped.mjs', 'pods.mjs', 'rollout.mjs', 'statefulset.mjs'])(
+  'both charts have the same %s',
+  name => {
+    expect(textOf(`${CHART}/files/${name}`)).toBe(
+      textOf(`deploy/helm/kontiki/files/hooks/${name}`),
+    );
+  },
+);

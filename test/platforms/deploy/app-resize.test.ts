@@ -1,7 +1,7 @@
-// The hook of the chart for applications, against a model of the pods and the members.
+// A resize by the hook of the chart for applications, against a model of the pods and the members.
 
 import { beforeEach, expect, test, vi } from 'vitest';
-import { resize, stopIfDown } from '../../../deploy/helm/kontiki-app/files/resize.mjs';
+import { resize } from '../../../deploy/helm/kontiki-app/files/resize.mjs';
 
 const namesOf = (count: number) => Array.from({ length: count }, (_, i) => `shop-${i}`);
 
@@ -113,16 +113,6 @@ test('a removal is retried, and the pods start again if it keeps failing', async
   cluster.failures = 3;
   await cluster.resize(5, 3);
   expect(cluster.members).toEqual(namesOf(3));
-});
-
-test('all pods end before a new template only if none is ready', async () => {
-  const cluster = new Cluster(3);
-  cluster.unready = ['shop-0', 'shop-2'];
-  await stopIfDown('shop', { running: 3 }, cluster, cluster.pause);
-  expect(cluster.calls).toEqual([]);
-  cluster.unready = namesOf(3);
-  await stopIfDown('shop', { running: 3 }, cluster, cluster.pause);
-  expect(cluster.pods).toEqual([]);
 });
 
 test.each([

@@ -108,7 +108,8 @@ describe.runIf(hasProgram('helm') && hasHistory())('helm', () => {
     const old = template('kontiki', chart);
     cpSync(CHART, chart, { recursive: true, filter: path => !path.endsWith('values.yaml') });
     const now = template('kontiki', chart);
-    expect(Object.keys(now).sort()).toEqual(Object.keys(old).sort());
+    const kept = Object.keys(now).filter(key => !key.endsWith('-prepare'));
+    expect(kept.sort()).toEqual(Object.keys(old).sort());
     for (const key of ['Service/kontiki', 'Service/kontiki-peers'])
       expect(now[key].spec).toEqual(old[key].spec);
   });
@@ -142,7 +143,7 @@ describe.runIf(hasProgram('helm') && hasHistory())('helm', () => {
     const pods = podsOf(render({ store: { ...ALL_HOOKS, hooks } }), 'Job', 'Pod');
     const components = pods.map(pod => pod.metadata.labels['app.kubernetes.io/component']);
     expect(components.sort().join(' ')).toBe(
-      'auth bootstrapped label recover restore scale-down secrets test',
+      'auth bootstrapped label prepare recover restore scale-down secrets test',
     );
     for (const { metadata } of pods)
       expect(metadata).toMatchObject({ labels: { mesh: 'off' }, annotations: { inject: 'false' } });

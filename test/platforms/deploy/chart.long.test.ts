@@ -60,6 +60,18 @@ describe.runIf(hasProgram('helm'))('helm', () => {
       expect(objects).toHaveProperty([`Job/kontiki-${hook}`]);
   });
 
+  test('the hook knows the template and the image, and so sees whether a rollout begins', () => {
+    const objects = render();
+    const { metadata, spec } = objects['StatefulSet/kontiki'];
+    const [settings] = objects['Job/kontiki-prepare'].spec.template.spec.containers[0].args;
+    const template = metadata.annotations['kontiki/template'];
+    expect(JSON.parse(settings)).toMatchObject({
+      template,
+      image: spec.template.spec.containers[0].image,
+    });
+    expect(JSON.stringify(render('--set=log.level=debug'))).not.toContain(template);
+  });
+
   test('the server gets its scope, its password file and the record of the bootstrap', () => {
     const objects = render(example('gitops.yaml'));
     const { env } = objects['StatefulSet/kontiki'].spec.template.spec.containers[0];

@@ -53,6 +53,27 @@ export const FAULTS: Record<string, (release: Release, writes: Writes) => Promis
       assert.equal(await secret(), before);
     }),
 
+  refusals: (release, writes) =>
+    writes.during('upgrade without the peer secret, and while the first pod is down', async () => {
+      const refusal = async (setting: string) => {
+        await assert.rejects(release.upgrade(setting));
+        return release.kubectl('logs', 'job/kontiki-prepare');
+      };
+      await release.kubectl('delete', 'secret', 'kontiki-peer');
+      const [, repair] = /Restore it with `(.*?)`/.exec(await refusal('podAnnotations.round=no'))!;
+      const inNamespace = repair!.replaceAll('kubectl', `kubectl -n ${release.namespace}`);
+      await release.lab.run(['bash', '-ec', inNamespace]);
+
+      const node = await release.get('pod/kontiki-0', '{.spec.nodeName}');
+      await release.kubectl('cordon', node);
+      await release.kubectl('delete', 'pod', 'kontiki-0');
+      // The hook gets the new values, so its pod can start on that node.
+      assert.match(await refusal('tolerations[0].operator=Exists'), /while kontiki-0 is not ready/);
+      await release.kubectl('uncordon', node);
+      await release.upgrade('podAnnotations.round=repaired');
+      await release.healthy();
+    }),
+
   drain: (release, writes) =>
     writes.during("drain the leader's node", async () => {
       const { pod, node } = await leaderAwayFromWriter(release);

@@ -34,6 +34,7 @@ export function startBucket(lab: Lab, project: string) {
   });
   writeFileSync(join(project, 'bucket.env'), access.join('\n'));
   return {
+    key: credentials.secretAccessKey,
     backups: () =>
       readdirSync(join(data, 'backups/default/seats'))
         .filter(name => /^\d/.test(name))

@@ -4,19 +4,25 @@ import assert from 'node:assert/strict';
 import { samplesOf } from '../../compat/docs/pages.ts';
 import type { Lab } from '../lab/lab.ts';
 
-const BLOCKS = [
+const PAGES = [
   'operate/deploy-with-disks',
   'operate/library-backup',
   'operate/recovery',
   'reference/helm-app',
-].flatMap(page => samplesOf(`docs/${page}.md`, 'sh').map(({ text }) => text));
+];
 
 /** Runs the one block that contains `part`, after the replacements. */
 export type Manual = (part: string, replacements?: Record<string, string>) => Promise<string>;
 
-export function manualIn(lab: Lab, project: string, always: Record<string, string> = {}): Manual {
+export function manualIn(
+  lab: Lab,
+  project: string,
+  always: Record<string, string> = {},
+  pages: readonly string[] = PAGES,
+): Manual {
+  const blocks = pages.flatMap(page => samplesOf(`docs/${page}.md`, 'sh').map(({ text }) => text));
   return (part, replacements = {}) => {
-    const found = [...new Set(BLOCKS.filter(text => text.includes(part)))];
+    const found = [...new Set(blocks.filter(text => text.includes(part)))];
     assert.equal(found.length, 1, `one block of the manual has: ${part}`);
     let script = found[0]!;
     for (const [from, to] of Object.entries({ ...replacements, ...always }))

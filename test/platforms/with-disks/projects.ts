@@ -1,4 +1,4 @@
-// The two applications, each with the images of its releases. Both book seats.
+// The applications, each with the images of its releases. All book seats.
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -65,6 +65,25 @@ export function buildSeats(project: string, images: string): void {
   const generate = ['drizzle-kit', 'generate', '--dialect', 'sqlite', '--schema', 'schema.mjs'];
   execFileSync('npx', generate, { cwd: project });
   buildImage(project, 'seats:2', images);
+}
+
+/** PocketBase under `kontiki run`, with a database. shop:2 has a migration, and shop:3 one that fails after it has dropped the table. */
+export function buildPocketBase(project: string, images: string): void {
+  const write = (name: string, text: string) => writeFileSync(join(project, name), text);
+  const run = (program: string, ...args: string[]) =>
+    execFileSync(program, args, { cwd: project, env: { ...process.env, CGO_ENABLED: '0' } });
+  cpSync(join(import.meta.dirname, 'pocketbase'), project, { recursive: true });
+  write('package.json', '{}');
+  install(project, '@aws-sdk/client-s3');
+  const [, dockerfile] = samplesOf('docs/operate/deploy-run.md', 'dockerfile');
+  write('Dockerfile', dockerfile!.text);
+  write('values.yaml', samplesOf('docs/operate/deploy-run.md', 'yaml')[0]!.text);
+  write('.dockerignore', samplesOf('docs/operate/deploy-with-disks.md', 'gitignore')[0]!.text);
+  for (const release of [1, 2, 3]) {
+    run('go', 'build', `-ldflags=-s -X main.release=${release}`, '-o', 'pocketbase');
+    if (release === 1) run('./pocketbase', 'seed', `${OLD_SEATS}`, '--dir', '.');
+    buildImage(project, `shop:${release}`, images);
+  }
 }
 
 function install(project: string, ...packages: string[]): void {

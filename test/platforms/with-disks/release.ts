@@ -10,6 +10,7 @@ import { Bookings } from './bookings.ts';
 import { type Manual, manualIn } from './manual.ts';
 
 export const ADMIN_URL = '--url=http://127.0.0.1:3001';
+export const WITHOUT_WAIT = { 'kubectl rollout': '# kubectl rollout' };
 
 export class Release implements Disposable {
   readonly manual: Manual;

@@ -8,7 +8,7 @@ import { eventually, step } from '../deployment/steps.ts';
 import type { Lab } from '../lab/lab.ts';
 import { startBucket } from './bucket.ts';
 import { OLD_SEATS } from './projects.ts';
-import { Release } from './release.ts';
+import { Release, WITHOUT_WAIT } from './release.ts';
 
 /** The leader stores the writes every three seconds. The rest allows for the upload on a busy machine. */
 const BACKUP_LAG_MS = 8000;
@@ -17,7 +17,6 @@ const CRASHES = [
   '-e',
   "import('./server.js').then(() => { const app = {}; app.lissen(); })",
 ];
-const WITHOUT_WAIT = { 'kubectl rollout': '# kubectl rollout' };
 
 export async function liveUnedited(lab: Lab, project: string) {
   assert.ok(readFileSync(join(project, 'values.yaml'), 'utf8').trim().split('\n').length <= 15);
@@ -52,7 +51,7 @@ export async function liveUnedited(lab: Lab, project: string) {
     await hasCrashed('shop-2');
     await bookings.check();
     assert.match(await shop.refusal({ replicas: 5 }), /wait for that rollout/);
-    await manual('helm rollback shop', { REVISION: '3' });
+    await manual('helm rollback shop', { REVISION: '4' });
     assert.match(await shop.refusal({ replicas: 5 }), /an image that runs already/);
   });
   await shop.changeUnnoticed('a deleted pod', 3, () => shop.kubectl('delete', 'pod', 'shop-0'));

@@ -2,6 +2,7 @@
 // the surplus pods as a deploy does, and removes their members afterwards. Helm then rolls out the shorter list.
 
 import { setTimeout } from 'node:timers/promises';
+import { isReady, podsOf } from './pods.mjs';
 
 const POLL_MS = 250;
 const POLLS_MAX = 2400;
@@ -15,7 +16,7 @@ const sleep = ms => setTimeout(ms);
  */
 export async function resize(name, { declared, running, wanted }, cluster, pause = sleep) {
   const keep = count => cluster.console('scale-down', { keep: podsOf(name, count).join() });
-  // Members that an abandoned shrink has removed stay out until the command names them.
+  // Members that a shrink has removed get no vote until the command names them.
   const admit = count => keep(count).catch(error => console.log(`Ignored: ${error.message}`));
   if (wanted >= declared) return wanted === declared && running === declared ? null : admit(wanted);
 
@@ -42,19 +43,6 @@ export async function resize(name, { declared, running, wanted }, cluster, pause
   }
 }
 
-/**
- * A rollout replaces the next pod only when the last one is ready, which needs the others. So if no pod is ready, a
- * corrected template would never reach them. This ends them all, and Helm starts them again.
- */
-export async function stopIfDown(name, { running }, cluster, pause = sleep) {
-  const readPods = () => Promise.all(podsOf(name, running).map(cluster.pod));
-  if ((await readPods()).some(isReady)) return;
-  console.log('No pod is ready, so all of them restart at once.');
-  await cluster.scale(0, 0);
-  for (let polls = 0; polls < POLLS_MAX && (await readPods()).some(isStaying); polls++)
-    await pause(POLL_MS);
-}
-
 async function checkShrink(kept, declared, cluster) {
   const refuse = why => new Error(`The shrink is refused, and nothing was changed: ${why}`);
   for (const name of kept) {
@@ -77,19 +65,6 @@ async function checkShrink(kept, declared, cluster) {
   throw refuse(
     `${staying.length} of ${voters.length} members are no majority. ${steps.filter(Boolean).join(' ')}`,
   );
-}
-
-function podsOf(name, count) {
-  return Array.from({ length: count }, (_, i) => `${name}-${i}`);
-}
-
-function isStaying(pod) {
-  return pod !== null && pod.metadata.deletionTimestamp === undefined;
-}
-
-function isReady(pod) {
-  if (!isStaying(pod)) return false;
-  return pod.status.conditions?.some(one => one.type === 'Ready' && one.status === 'True');
 }
 
 /** The leader may have been a surplus pod, and a kept pod may restart. */

@@ -60,7 +60,8 @@ spec:
           containerPort: {{ int .Values.port }}
         - name: peer
           containerPort: 7000
-      {{- with .Values.probes }}
+      {{- $paths := .Values.run | empty | ternary (dict) (dict "readyPath" "/_kontiki/ready" "livePath" "/_kontiki/live") }}
+      {{- with merge $paths .Values.probes }}
       # A pod that does not listen yet may vote or migrate, so it gets much time.
       startupProbe:
         httpGet: { path: {{ quote .livePath }}, port: http }

@@ -21,7 +21,7 @@ annotations:
 
 {{/*
 A Job that runs a script of files/hooks, with a service account that has only the given rules.
-Takes a dict: root, task, events, weight, args, rules; and optionally env, mounts and volumes, each as YAML.
+Takes a dict: root, task, events, weight, args, rules; and optionally further scripts, and env, mounts and volumes as YAML.
 */}}
 {{- define "kontiki.scriptHook" }}
 {{- $ := .root }}
@@ -59,7 +59,7 @@ kind: ConfigMap
 metadata:
   {{- $before | nindent 2 }}
 data:
-  {{- range list "api" .task }}
+  {{- range concat (list "api" .task) (.scripts | default list) }}
   {{ . }}.mjs: |
     {{- $.Files.Get (printf "files/hooks/%s.mjs" .) | nindent 4 }}
   {{- end }}

@@ -25,6 +25,7 @@ export const WITH_OWN_TESTS = [
   'reference/preload',
   'guide/payload',
   'operate/deploy-with-disks',
+  'operate/deploy-run',
   'reference/helm-app',
   'guide/stores',
   'operate/divergence',

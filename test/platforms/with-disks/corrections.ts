@@ -72,13 +72,14 @@ export async function liveWithCorrections(lab: Lab, project: string) {
     await seats.kubectl('uncordon', 'node1');
   });
   await seats.changeUnnoticed('a release that crashes in its second pod', 3, async () => {
+    const REVISION = await seats.revision();
     await seats.upgrade({ command: CRASHES_ON_SECOND }, WITHOUT_WAIT);
     const restarts = '-o=jsonpath={.status.containerStatuses[0].restartCount}';
     await eventually('seats-1 has crashed', async () => {
       return Number(await seats.kubectl('get', 'pod', 'seats-1', restarts).catch(() => 0)) > 0;
     });
     seats.setValues({ command: [] });
-    await manual('helm rollback shop', { REVISION: '' });
+    await manual('helm rollback shop', { REVISION });
   });
   await step('a restore in a second release', async () => {
     await seats.kontiki('backup', 'now');

@@ -59,6 +59,13 @@ export class Release implements Disposable {
     );
   }
 
+  /** The revision that runs. A refused upgrade counts as a revision too. */
+  async revision(): Promise<string> {
+    const history = await this.#lab.run(['helm', 'history', this.#name, '-o=json']);
+    const revisions: { revision: number; status: string }[] = JSON.parse(history);
+    return `${revisions.findLast(({ status }) => status === 'deployed')!.revision}`;
+  }
+
   async rolledOut(): Promise<void> {
     const timeout = `--timeout=${TIMEOUT_SECONDS}s`;
     await this.kubectl('rollout', 'status', `statefulset/${this.#name}`, timeout);

@@ -37,6 +37,7 @@ export async function liveUnderRun(lab: Lab, project: string) {
     assert.ok('price' in (await bookings.rows())[0]!);
   });
   await shop.changeUnnoticed('a release that crashes, and its rollback', 3, async () => {
+    const REVISION = await shop.revision();
     await shop.upgrade({ image: 'shop:3' }, WITHOUT_WAIT);
     await eventually('the release has failed', async () => {
       const status = await shop.kontiki('status').catch(error => error.stdout);
@@ -45,7 +46,7 @@ export async function liveUnderRun(lab: Lab, project: string) {
     await bookings.check();
     const images = '-o=jsonpath={..spec.containers[0].image}';
     assert.equal(await shop.kubectl('get', 'pods', 'shop-0', 'shop-1', images), 'shop:2 shop:2');
-    await manual('helm rollback shop', { REVISION: '2' });
+    await manual('helm rollback shop', { REVISION });
   });
   for (const pod of ['shop-0', 'shop-1', 'shop-2']) {
     await shop.changeUnnoticed(`${pod} and its volume are deleted`, 3, () =>

@@ -47,11 +47,12 @@ export async function liveUnedited(lab: Lab, project: string) {
     assert.ok('price' in (await bookings.rows())[0]!);
   });
   await shop.changeUnnoticed('a release that crashes, and its rollback', 3, async () => {
+    const REVISION = await shop.revision();
     await shop.upgrade({ image: 'shop:3' }, WITHOUT_WAIT);
     await hasCrashed('shop-2');
     await bookings.check();
     assert.match(await shop.refusal({ replicas: 5 }), /wait for that rollout/);
-    await manual('helm rollback shop', { REVISION: '4' });
+    await manual('helm rollback shop', { REVISION });
     assert.match(await shop.refusal({ replicas: 5 }), /an image that runs already/);
   });
   await shop.changeUnnoticed('a deleted pod', 3, () => shop.kubectl('delete', 'pod', 'shop-0'));

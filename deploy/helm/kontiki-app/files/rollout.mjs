@@ -6,13 +6,14 @@ import { isReady, podsOf, revisionOf } from './pods.mjs';
 
 /** A pod may be down only for a moment. One that the hook has deleted gets the time for a whole start. */
 const WAIT_SECONDS = { down: 40, deleted: 150 };
+const sleep = ms => setTimeout(ms);
 
 /**
  * Resolves once a new template may be rolled out, and rejects if a pod stays down that the rollout needs.
  * @param set `size` is the number of members, and the other fields are those of the StatefulSet.
  * @param cluster The calls to Kubernetes.
  */
-export async function guardRollout(name, set, cluster, pause = setTimeout) {
+export async function guardRollout(name, set, cluster, pause = sleep) {
   const names = podsOf(name, set.size);
   const readPods = () => Promise.all(names.map(cluster.pod));
   const isUpdated = pod => revisionOf(pod) === set.updateRevision;

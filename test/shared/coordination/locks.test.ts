@@ -95,7 +95,7 @@ test('a holder learns from its next renewal that the table has dropped it', asyn
   await clock.advance(1000);
   expect(lock.signal.aborted).toBe(true);
   void lock.release();
-  expect((await cluster.now(leader.locks.lock('b'))).token).toBeGreaterThan(100);
+  expect((await cluster.now(leader.locks.lock('b'))).token).toBe(100 + cluster.entries.length - 2);
 });
 
 test('a claim without an answer is followed by probes with growing timeouts, and then made again', async () => {

@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from 'vitest';
 import { pause } from '../../../src/core/base/clock.ts';
+import { withCache } from '../../../src/shared/coordination/schedules/calendar.ts';
 import { errorText, failureMessage } from '../../../src/shared/coordination/schedules/failure.ts';
 import { systemCalendar } from '../../../src/shared/coordination/system-calendar.ts';
 import { LogCluster, type LogNode } from './log-cluster.ts';
@@ -281,4 +282,35 @@ test.each([
   // A long range is searched backwards.
   expect(calendar.newest(2, times[0]! - 30 * 86_400_000, times[1]!)).toEqual(times);
   expect(calendar.newest(1, times[0]! - 30 * 86_400_000, times[1]! - 1000)).toEqual([times[0]]);
+});
+
+test.each([
+  ['takes its runs', 0],
+  ['has crashed', 4],
+])('the only worker, which %s, gets %i roll calls', async (state, count) => {
+  const { cluster, node } = start();
+  node.schedules.add('job', '*/7 * * * * *', () => {});
+  await cluster.advanceTo(8000);
+  if (state === 'has crashed') node.kill();
+  await cluster.advanceTo(90_000);
+  expect(cluster.history('rollCall')).toHaveLength(count);
+});
+
+test('a handler that is replaced during a run gives the next run of that schedule to the new function', async () => {
+  const { cluster, clock, leader, node } = start();
+  const started: string[] = [];
+  node.schedules.onReplaced = () => {};
+  node.control.handle('mail', () => pause(clock, 1500 * started.push('old')));
+  await cluster.now(leader.control.upsert('x', { handler: 'mail', everyMs: 1000 }));
+  await cluster.advanceTo(1100);
+  node.control.handle('mail', () => started.push('new'));
+  await cluster.advanceTo(2900);
+  expect(started).toEqual(['old', 'new']);
+});
+
+test('schedules that share a calendar compute each due time once', () => {
+  const slow = { next: vi.fn((after: number) => after + 10), newest: vi.fn() };
+  const calendar = withCache(slow);
+  expect([0, 10, 0, 9, 19].map(after => calendar.next(after))).toEqual([10, 20, 10, 10, 20]);
+  expect(slow.next.mock.calls).toEqual([[0], [10]]);
 });

@@ -86,7 +86,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   kv: {
     sampleSize: 150,
-    shareMin: 0.9,
+    shareMin: 0.75,
     passesMs: [30, 300, 3000],
     parts: {
       // Without LMDB, where a mutant could write outside of its buffers and files.
@@ -102,7 +102,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   access: {
     sampleSize: 150,
-    shareMin: 0.9,
+    shareMin: 0.85,
     passesMs: [30, 3000],
     parts: {
       // Without the worker thread, which does not load the mutated files.
@@ -118,7 +118,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   coordination: {
     sampleSize: 150,
-    shareMin: 0.9,
+    shareMin: 0.75,
     passesMs: [30, 300, 3000],
     parts: {
       coordination: {

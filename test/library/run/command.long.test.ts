@@ -30,6 +30,16 @@ function makeFile(path: string, counter: number): void {
   query(path, `INSERT INTO counters VALUES ('a', ${counter})`);
 }
 
+/** A migration that does not close the file, and then a server that opens `served` for each request. */
+function migrateAndServe(served: string): string[] {
+  const open = "new (require('node:sqlite').DatabaseSync)(process.env.DB)";
+  const migrate = `${open}.exec('PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS t (a)'); process.kill(process.pid)`;
+  const serve = `require('node:http').createServer((_, response) => {
+    const db = ${open}; db.exec('PRAGMA schema_version'); db.close(); response.end('1'); }).listen(process.env.PORT)`;
+  const script = '"$0" --no-warnings -e "$1"; DB="$3" exec "$0" --no-warnings -e "$2"';
+  return ['sh', '-c', script, process.execPath, migrate, serve, served];
+}
+
 const COUNTER = "SELECT value FROM counters WHERE name = 'a'";
 const keptBy = ({ file }: Member, prefix: string) =>
   fs
@@ -87,6 +97,28 @@ describe.runIf(hasSqlite()).concurrent('kontiki run', { timeout: 120_000 }, () =
     await cluster.startAll();
     expect(await member.call('add', 'a')).toBe(42);
     expect(query(keptBy(member, 'replaced')[0]!, COUNTER)).toBe(1);
+  });
+
+  test.runIf(process.platform === 'linux')(
+    'rule 11: a daemon of a failed start is ended too',
+    async () => {
+      const program = `const daemon = require('node:child_process').spawn('sleep', ['120'], { detached: true, stdio: 'ignore' });
+      console.log('the daemon is ' + daemon.pid); daemon.unref()`;
+      await using cluster = await lone({ command: [process.execPath, '-e', program] });
+      await cluster.member.start().logs('must stay in the foreground');
+      expect(isAlive(Number(/the daemon is (\d+)/.exec(cluster.member.log)![1]))).toBe(false);
+    },
+  );
+
+  test('rule 16: the file that one node has left begins a cluster of three', async () => {
+    await using cluster = await Launchers.create(3);
+    const [first, second] = cluster.members as [Member, Member];
+    await first.start({ env: { KONTIKI_PEERS: undefined, KONTIKI_ADDRESS: undefined } }).ready();
+    await first.call('add', 'a');
+    await first.stop();
+    fs.rmSync(first.dataDir, { recursive: true });
+    await cluster.startAll();
+    expect(await second.call('add', 'a')).toBe(2);
   });
 
   test('rule 11: an application that ignores the signal is killed at its limit', async () => {
@@ -184,6 +216,15 @@ describe.runIf(hasSqlite()).concurrent('kontiki run', { timeout: 120_000 }, () =
     ]);
   });
 
+  test('rule 5: a server that connects for each request is accepted, also at its second start', async () => {
+    await using cluster = await lone();
+    const { member } = cluster;
+    for (const _ of [1, 2]) {
+      await cluster.startAll({ command: migrateAndServe(member.file) });
+      expect([await member.call('get', 'a'), await member.stop()]).toEqual([1, 0]);
+    }
+  });
+
   const REFUSALS: Record<string, (member: Member, port: number) => [Start, string | RegExp]> = {
     'rule 5: a wrong file': ({ folder, file }) => [
       { file: join(folder, 'typo.db') },
@@ -193,6 +234,10 @@ describe.runIf(hasSqlite()).concurrent('kontiki run', { timeout: 120_000 }, () =
       makeFile(join(folder, 'old.db'), 1);
       return [{ file: join(folder, 'old.db') }, /has not opened \S+old.db/];
     },
+    'rule 5: a file that only the migration uses': ({ folder }) => [
+      { command: migrateAndServe(join(folder, 'other.db')) },
+      /has not opened \S+data.db/,
+    ],
     'rule 3: a wrong ready path': () => [
       { ready: '/nothing', flags: ['--start-timeout', '5s'] },
       'GET /nothing answers 404. --ready must',

@@ -54,7 +54,7 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): LogLin
     case 'noBackup':
       return [
         'warn',
-        `the backup location holds no backup, or only those of ignored clusters, so this new cluster starts empty. Once it holds data, set ${words.refuseEmpty} to prevent that.`,
+        `the backup location holds no backup, or only those of ignored clusters, so this new cluster restores nothing. Once it holds data, set ${words.refuseEmpty} to prevent that.`,
       ];
     case 'upgradeHeld':
       return [

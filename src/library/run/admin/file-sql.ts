@@ -54,7 +54,10 @@ export async function runOnFile(
   const { route } = launcher;
   if (route?.gate === undefined) {
     const { active, waitsFor } = launcher.status;
-    const where = active === null ? waitsFor : `Run the command on ${active}.`;
+    const where =
+      active === null
+        ? waitsFor
+        : `Give --url the admin port of the active node, whose peer address is ${active}.`;
     throw new ApiError('UNAVAILABLE', `The application does not serve on this node. ${where}`);
   }
   const ticket = route.gate.arrive(true);

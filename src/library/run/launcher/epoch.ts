@@ -106,7 +106,13 @@ export class Epoch {
   #failure(): Outcome['failure'] {
     const { reason } = this.#ended.signal;
     const exit = this.#exit;
-    if (exit !== null) return { reason: `the application ${exit.text}`, exitCode: exit.code };
+    if (exit !== null) {
+      const mayBeDaemon = exit.code === 0 && this.#servesSince === null;
+      const advice = mayBeDaemon
+        ? '. Its command must stay in the foreground, not start a daemon'
+        : '';
+      return { reason: `the application ${exit.text}${advice}`, exitCode: exit.code };
+    }
     if (reason instanceof Deposed)
       this.#parts.log('warn', 'this node has lost the election, and ends its application');
     if (reason instanceof Deposed || reason instanceof Stopped) return null;

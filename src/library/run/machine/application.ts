@@ -6,6 +6,7 @@ import type { Log } from '../../../core/base/log.ts';
 import type { Application, Changes, Exit, StoredFile } from '../launcher/site.ts';
 import type { LocalFile } from './database-file.ts';
 import { headerAt, notSqliteError } from './file-pages.ts';
+import { usesFile } from './file-use.ts';
 import { databasesOf, type OtherState } from './other-state.ts';
 import { ProcessGroup } from './process-group.ts';
 import { listenersOf } from './process-list.ts';
@@ -82,10 +83,11 @@ export class LocalApplication implements Application {
 
   async attach(stored: StoredFile, signal: AbortSignal): Promise<Changes> {
     const { file, otherState, log } = this.#parts;
-    const wasOpened = this.#checkFile(stored);
+    this.#checkFile(stored);
+    if (!(await usesFile(file.path, this.#group.processes, () => this.probe())))
+      throw this.#unusedError();
     const reader = await this.#openReader(stored, signal);
     this.#reader = reader;
-    if (!wasOpened) throw this.#unusedError();
     void limitWal(reader, this.#group);
     const check = () => otherState.check(this.#group.processes);
     this.#timers.push(setInterval(check, OTHER_STATE_MS));
@@ -116,8 +118,8 @@ export class LocalApplication implements Application {
     this.#parts.file.stillOwns();
   }
 
-  /** Rule 5: returns whether this start has opened the file. Throws if the launcher can't follow it. */
-  #checkFile(stored: StoredFile): boolean {
+  /** Throws if the launcher can't follow the file. */
+  #checkFile(stored: StoredFile): void {
     const { path } = this.#parts.file;
     const sizeOf = (end: string) => fs.statSync(path + end, { throwIfNoEntry: false })?.size;
     if (sizeOf('') === undefined || !fs.statSync(path).isFile()) throw this.#unusedError();
@@ -130,8 +132,6 @@ export class LocalApplication implements Application {
         'warn',
         `the application has taken ${path} out of WAL mode, and the launcher switches it back. A connection that sets another journal_mode from now on gets the error "database is locked", so set it to WAL`,
       );
-    // The launcher has left an empty index. SQLite fills it when it opens the file, and deletes it when it closes.
-    return stored.pageCount === 0 || sizeOf('-shm') !== 0;
   }
 
   async #openReader(stored: StoredFile, signal: AbortSignal): Promise<WalReader> {
@@ -152,7 +152,7 @@ export class LocalApplication implements Application {
     const others = databasesOf(this.#group.processes, path);
     const seen = others.length === 0 ? '' : ` It has ${others.join(' and ')} open.`;
     return new Error(
-      `the application answers, but has not opened ${path} with SQLite, so its writes would not be replicated.${seen} Set --file to the database that it uses. If it connects at its first query, choose a path for --ready that reads the database`,
+      `the application answers, but has not opened ${path} with SQLite to do so. Its writes may not be replicated.${seen} Set --file to the database that its server uses. If it connects at its first query or for each request, choose a path for --ready that reads the database`,
     );
   }
 }

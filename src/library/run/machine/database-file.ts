@@ -153,7 +153,6 @@ export class LocalFile implements DatabaseFile {
     if (isNew) return;
     fs.utimesSync(this.#work, WRITTEN_AT, WRITTEN_AT);
     fs.renameSync(this.#work, this.path);
-    fs.writeFileSync(`${this.path}-shm`, '');
     this.writtenAtMs = fs.statSync(this.path).mtimeMs;
   }
 

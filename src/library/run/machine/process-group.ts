@@ -1,20 +1,24 @@
 // The application's processes. They form a group, because `npm` and `sh` end before the server that they have started.
 
 import { type ChildProcess, spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { hasCode } from '../../../core/base/files.ts';
 import type { Exit } from '../launcher/site.ts';
-import { HAS_PROCESS_LIST, processesOf } from './process-list.ts';
+import { HAS_PROCESS_LIST, processesOf, processesWith } from './process-list.ts';
 
 const POLL_MS = 10;
 /** A process that waits for a disk ends only when that wait does. */
 const KILL_MS = 5000;
+/** A variable by which a daemon is found, which has left the group. */
+const MARK = '_KONTIKI_START';
 /** Reads the group's id, and kills the group when its input closes, which the launcher's death does. */
 const WATCHDOG = 'read -r id || exit; read -r _; kill -s KILL -- "-$id"';
 
 export class ProcessGroup {
   readonly exited: Promise<Exit>;
   readonly #watchdog: ChildProcess;
+  readonly #mark = randomUUID();
   /** Undefined once the group has ended, because its id can then be used again. */
   #id: number | undefined;
   #suspendedAt: number | null = null;
@@ -26,7 +30,8 @@ export class ProcessGroup {
     this.#watchdog = spawn('/bin/sh', ['-c', WATCHDOG], { stdio, detached: true, env: {} });
     // An image without a shell has no watchdog. Its container ends with the launcher.
     this.#watchdog.on('error', () => {}).stdin?.on('error', () => {});
-    const child = spawn(program!, args, { env, stdio: ['ignore', 1, 2], detached: true });
+    const marked = { ...env, [MARK]: this.#mark };
+    const child = spawn(program!, args, { env: marked, stdio: ['ignore', 1, 2], detached: true });
     this.#id = child.pid;
     if (child.pid !== undefined) this.#watchdog.stdin?.write(`${child.pid}\n`);
     this.exited = new Promise(resolve => {
@@ -87,7 +92,20 @@ export class ProcessGroup {
     this.#signal('SIGKILL');
     await this.#ended(KILL_MS);
     this.#id = undefined;
+    await this.#killDaemons();
     this.#watchdog.kill('SIGKILL');
+  }
+
+  async #killDaemons(): Promise<void> {
+    for (
+      const until = performance.now() + KILL_MS;
+      performance.now() < until;
+      await pause(POLL_MS)
+    ) {
+      const daemons = processesWith(`${MARK}=${this.#mark}`);
+      if (daemons.length === 0) return;
+      for (const pid of daemons) send(pid, 'SIGKILL');
+    }
   }
 
   async #ended(limitMs: number): Promise<boolean> {
@@ -101,10 +119,14 @@ export class ProcessGroup {
 
   /** Returns false if no process is left. */
   #signal(signal: NodeJS.Signals | 0): boolean {
-    try {
-      return this.#id !== undefined && process.kill(-this.#id, signal);
-    } catch {
-      return false;
-    }
+    return this.#id !== undefined && send(-this.#id, signal);
+  }
+}
+
+function send(id: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(id, signal);
+  } catch {
+    return false;
   }
 }

@@ -18,6 +18,13 @@ export function processesOf(group: number): number[] {
   });
 }
 
+/** The processes that have started with this entry in their environment. */
+export function processesWith(entry: string): number[] {
+  return allProcesses().filter(pid =>
+    orElse('', () => fs.readFileSync(`/proc/${pid}/environ`, 'latin1')).includes(entry),
+  );
+}
+
 /** Paths, and names such as `socket:[123]`. */
 export function openedBy(pids: readonly number[]): string[] {
   const targets = pids.flatMap(pid =>

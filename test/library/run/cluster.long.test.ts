@@ -97,7 +97,7 @@ describe.runIf(hasSqlite())('three launchers', { timeout: 180_000 }, () => {
     );
     expect(await standby.admin(['sql', 'SELECT 1'])).toEqual({
       code: 2,
-      out: expect.stringContaining(`on ${active.name}`),
+      out: expect.stringContaining(`is ${active.name}`),
     });
     const write = [
       'sql',
@@ -172,8 +172,12 @@ describe.runIf(hasSqlite())('three launchers', { timeout: 180_000 }, () => {
       { value: 41, integrity_check: 'ok' },
       count + 1,
     ]);
+    const undone = JSON.parse((await two.admin(['replace', previous, '-o', 'json'])).out);
+    expect(await one.call('get', 'a')).toBe(41);
+    await two.admin(['replace', undone.previous]);
     expect(await one.call('add', 'a')).toBe(71);
     await cluster.stopAll();
+    expect(one.log).toContain('the database is in the cluster');
 
     expect(await kontiki(['backup', 'export', backups, before, exported])).toMatchObject({
       code: 0,

@@ -80,6 +80,34 @@ describe.runIf(hasSqlite()).concurrent('kontiki run', { timeout: 120_000 }, () =
     expect(keptBy(member, 'last')).toHaveLength(1);
   });
 
+  test('rule 15: a file that is changed right after a crash is set aside', async () => {
+    await using cluster = await lone();
+    await cluster.startAll();
+    const { member } = cluster;
+    await member.call('add', 'a');
+    await member.stop('SIGKILL');
+    const ownUntil = () => fs.statSync(`${member.file}.kontiki/record.json`).mtimeMs;
+    await expect.poll(() => ownUntil() < Date.now() - 50).toBe(true);
+    // Without the watchdog, the record would keep the time of a heartbeat, which is ahead.
+    expect(ownUntil() - fs.statSync(`${member.file}.kontiki/record.json`).ctimeMs).toBeLessThan(1);
+    query(member.file, "UPDATE counters SET value = 41 WHERE name = 'a'");
+    await cluster.startAll();
+    expect(await member.call('get', 'a')).toBe(1);
+    expect(query(keptBy(member, 'found')[0]!, COUNTER)).toBe(41);
+  });
+
+  test('the file is for those who may write its folder', async () => {
+    await using cluster = await lone();
+    const { member } = cluster;
+    if (process.getuid!() === 0) fs.chownSync(member.folder, 33, 33);
+    fs.chmodSync(member.folder, 0o775);
+    makeFile(member.file, 1);
+    await cluster.startAll();
+    const { uid, gid } = fs.statSync(member.folder);
+    for (const end of ['', '-wal', '-shm'])
+      expect(fs.statSync(member.file + end)).toMatchObject({ uid, gid, mode: 0o100660 });
+  });
+
   test('rules 11 and 16: a stop waits for requests and the whole group, and leaves a file that the user may change', async () => {
     await using cluster = await lone({
       env: { ON_TERM: 'write' },

@@ -146,6 +146,21 @@ describe.runIf(hasSqlite()).each(['active', 'standby'] as const)('through the %s
     expect(seen).toHaveLength(1);
   });
 
+  test('an answer arrives although the application has closed before it read the body', async () => {
+    const { application, ...nodes } = await setUp(() => {});
+    const headers = { 'Content-Length': 1_000_000 };
+    const { request, answered } = open(nodes[entry].port, { method: 'PUT', headers });
+    request.write('first');
+    const [{ socket }] = await once(application, 'request');
+    // The proxy gets more of the body first, so its write fails before it reads the answer.
+    request.socket!.write('second');
+    socket.write('HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\n\r\nno');
+    socket.resetAndDestroy();
+    const answer = await answered;
+    expect([answer.statusCode, await text(answer)]).toEqual([413, 'no']);
+    request.on('error', () => {}).destroy();
+  });
+
   test('bodies are streamed in both directions', async () => {
     const nodes = await setUp((request, response) => request.pipe(response));
     const { request, answered } = open(nodes[entry].port, {

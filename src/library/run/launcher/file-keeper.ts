@@ -87,6 +87,11 @@ export class FileKeeper {
     const position = { cluster: node.cluster, batch: pointer.batch };
     if (node.members.list().length > 1 || pointer.batch === 0) {
       await this.#clear();
+      if (pointer.batch > 0)
+        log(
+          'info',
+          `the database is in the cluster, and not at ${file.path}. For a plain file, see "Move data in and out" in docs/guide/existing-app.md`,
+        );
       return file.unblock();
     }
     if (!(isComplete && (await file.leave(position)))) {

@@ -49,7 +49,8 @@ export class LocalApplication implements Application {
     const { command, env, file, log } = parts;
     this.#parts = parts;
     this.port = port;
-    this.#group = new ProcessGroup(command, { ...env, PORT: String(port), HOST: LOOPBACK[0] });
+    const variables = { ...env, PORT: String(port), HOST: LOOPBACK[0] };
+    this.#group = new ProcessGroup(command, variables, file.recordPath);
     this.exited = this.#group.exited;
     this.#timers = [setInterval(() => file.stillOwns(), HEARTBEAT_MS)];
     const { id } = this.#group;

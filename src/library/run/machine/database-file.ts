@@ -16,6 +16,7 @@ import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { DatabaseFile, StoredFile } from '../launcher/site.ts';
 import type { Part } from '../state/page-writer.ts';
+import { shareWithWriters } from './file-access.ts';
 import { differingParts, headerAt, headerOf, notSqliteError } from './file-pages.ts';
 import { PathRecord } from './path-record.ts';
 import { userOf } from './process-list.ts';
@@ -23,8 +24,6 @@ import { userOf } from './process-list.ts';
 /** The files that hold a database's contents. */
 const DATA_ENDS = ['', '-wal', '-journal'];
 const ALL_ENDS = [...DATA_ENDS, '-shm'];
-/** The application may outlive the last heartbeat of a launcher that is killed by this much. */
-const OWN_SLACK_MS = 5000;
 /** Room for the WAL and the node's log. */
 const SPARE_BYTES = 64 * 1024 * 1024;
 const LINKS_MAX = 40;
@@ -60,7 +59,7 @@ export class LocalFile implements DatabaseFile {
     const [main] = stats;
     if (main?.isDirectory()) return found(fs.readdirSync(this.path).length ? 'foreign' : 'none');
     if (stats.every(one => one === undefined)) return found('none');
-    const until = this.#record.modifiedMs + OWN_SLACK_MS;
+    const until = this.#record.modifiedMs;
     const isUnchanged = stats.every(one => one === undefined || one.ctimeMs <= until);
     // A WAL beside a file that was left shows that a program has opened it.
     const isAsLeft = left?.stamp === stampOf(this.path) && stats[1] === undefined;
@@ -84,8 +83,7 @@ export class LocalFile implements DatabaseFile {
   }
 
   move(as: 'last' | 'original' | 'found'): string {
-    const time = new Date().toISOString().replace(/[-:]/g, '');
-    const suffix = { last: '', original: `-${this.#hashed.hash.slice(0, 12)}`, found: `-${time}` };
+    const suffix = { last: '', original: `-${this.#hashed.hash.slice(0, 12)}`, found: `-${now()}` };
     const target = join(this.folder, `${as}${suffix[as]}.db`);
     // An older WAL must not be applied to the new file.
     removeAll(target);
@@ -134,9 +132,8 @@ export class LocalFile implements DatabaseFile {
   }
 
   async keep(stored: StoredFile): Promise<string> {
-    const target = join(this.folder, 'replaced.db');
+    const target = join(this.folder, `replaced-${now()}.db`);
     await this.#writeWork(stored, true);
-    removeAll(target);
     fs.renameSync(this.#work, target);
     syncDirectory(this.folder);
     return target;
@@ -151,9 +148,15 @@ export class LocalFile implements DatabaseFile {
     this.#record.write({ cluster, isOwn: true });
     this.writtenAtMs = null;
     if (isNew) return;
+    shareWithWriters(this.#work, dirname(this.path));
     fs.utimesSync(this.#work, WRITTEN_AT, WRITTEN_AT);
     fs.renameSync(this.#work, this.path);
     this.writtenAtMs = fs.statSync(this.path).mtimeMs;
+  }
+
+  /** Touching this file says that no application writes the database any more. */
+  get recordPath(): string {
+    return this.#record.path;
   }
 
   /** Call it regularly while an application may write the file. */
@@ -286,6 +289,10 @@ export function targetOf(path: string): string {
   const folder = dirname(target);
   const real = fs.existsSync(folder) ? fs.realpathSync(folder) : targetOf(folder);
   return join(real, basename(target));
+}
+
+function now(): string {
+  return new Date().toISOString().replace(/[-:]/g, '');
 }
 
 function statOf(path: string): fs.Stats | undefined {

@@ -2,7 +2,9 @@
 // as a migration, proves nothing. Call this before the launcher attaches to the file (rule 7).
 
 import * as fs from 'node:fs';
+import { dirname } from 'node:path';
 import { sqlite } from '../../sqlite/native.ts';
+import { shareWithWriters } from './file-access.ts';
 import { headerAt } from './file-pages.ts';
 import { HAS_PROCESS_LIST, openedBy } from './process-list.ts';
 import { isBusy } from './wal-reader.ts';
@@ -20,6 +22,7 @@ export async function usesFile(
   // SQLite fills an empty index when it opens the file, and deletes it when it closes.
   const index = `${path}-shm`;
   fs.writeFileSync(index, '', { flag: 'a' });
+  shareWithWriters(index, dirname(path));
   await probe();
   return fs.statSync(index, { throwIfNoEntry: false })?.size !== 0;
 }

@@ -22,17 +22,19 @@ export interface Recorded {
 const FORMAT = 1;
 /** A restart may come before the previous process has ended. */
 const LOCK_WAIT_MS = 2000;
+/** The application may outlive the last heartbeat by this much, so each heartbeat dates the record ahead. */
+const AHEAD_MS = 5000;
 
 export class PathRecord {
+  readonly path: string;
   readonly #folder: string;
-  readonly #path: string;
   readonly #lock: NativeDatabase;
   #recorded: Recorded;
 
   /** Rule 15: throws if another node uses the path. */
   constructor(file: string, folder: string) {
     this.#folder = folder;
-    this.#path = join(folder, 'record.json');
+    this.path = join(folder, 'record.json');
     try {
       fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
       this.#lock = new (sqlite().DatabaseSync)(join(folder, 'lock'), { timeout: LOCK_WAIT_MS });
@@ -53,21 +55,23 @@ export class PathRecord {
   }
 
   get modifiedMs(): number {
-    return fs.statSync(this.#path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+    return fs.statSync(this.path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   }
 
   write(recorded: Recorded): void {
     if (JSON.stringify(recorded) === JSON.stringify(this.#recorded)) return void this.touch();
     const text = JSON.stringify({ format: FORMAT, ...recorded });
-    fs.writeFileSync(`${this.#path}.new`, text, { flush: true });
-    fs.renameSync(`${this.#path}.new`, this.#path);
+    fs.writeFileSync(`${this.path}.new`, text, { flush: true });
+    fs.renameSync(`${this.path}.new`, this.path);
     syncDirectory(this.#folder);
     this.#recorded = recorded;
+    this.touch();
   }
 
   touch(): void {
+    const until = new Date(Date.now() + AHEAD_MS);
     try {
-      if (this.#recorded.isOwn) fs.utimesSync(this.#path, new Date(), new Date());
+      if (this.#recorded.isOwn) fs.utimesSync(this.path, until, until);
     } catch {
       // The file will then count as the user's, and be kept.
     }
@@ -80,7 +84,7 @@ export class PathRecord {
   /** Without a record that it can read, the launcher takes any file for the user's. */
   #read(): Recorded {
     try {
-      const { format, ...recorded } = JSON.parse(fs.readFileSync(this.#path, 'utf8'));
+      const { format, ...recorded } = JSON.parse(fs.readFileSync(this.path, 'utf8'));
       if (format === FORMAT) return recorded;
     } catch {}
     return { cluster: 0 };

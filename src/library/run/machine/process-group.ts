@@ -13,7 +13,7 @@ const KILL_MS = 5000;
 /** A variable by which a daemon is found, which has left the group. */
 const MARK = '_KONTIKI_START';
 /** Reads the group's id, and kills the group when its input closes, which the launcher's death does. */
-const WATCHDOG = 'read -r id || exit; read -r _; kill -s KILL -- "-$id"';
+const WATCHDOG = 'read -r id || exit; read -r _; kill -s KILL -- "-$id"; sleep 0.1; touch -c "$0"';
 
 export class ProcessGroup {
   readonly exited: Promise<Exit>;
@@ -25,9 +25,14 @@ export class ProcessGroup {
   #suspendedMs = 0;
   #isStopping = false;
 
-  constructor([program, ...args]: readonly string[], env: NodeJS.ProcessEnv) {
+  /** @param touched A file that gets the time of the group's end, if the launcher dies. */
+  constructor([program, ...args]: readonly string[], env: NodeJS.ProcessEnv, touched = '') {
     const stdio: ['pipe', 'ignore', 'ignore'] = ['pipe', 'ignore', 'ignore'];
-    this.#watchdog = spawn('/bin/sh', ['-c', WATCHDOG], { stdio, detached: true, env: {} });
+    this.#watchdog = spawn('/bin/sh', ['-c', WATCHDOG, touched], {
+      stdio,
+      detached: true,
+      env: {},
+    });
     // An image without a shell has no watchdog. Its container ends with the launcher.
     this.#watchdog.on('error', () => {}).stdin?.on('error', () => {});
     const marked = { ...env, [MARK]: this.#mark };

@@ -139,7 +139,11 @@ export class Exchange implements OpenRequest {
     if (response.writableEnded) return;
     if (response.headersSent || this.#isSwitched) request.socket.destroy();
     else if (this.route === null) this.refuse();
-    else this.answer(502, 'The application has stopped. The request may have taken effect.');
+    else
+      this.answer(
+        502,
+        'The application has stopped, or has closed the connection. The request may have taken effect.',
+      );
   }
 
   refuse(): void {

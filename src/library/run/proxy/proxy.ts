@@ -9,6 +9,7 @@ import { systemClock } from '../../../core/base/system-clock.ts';
 import { http } from '../../../core/base/system-http.ts';
 import { OpenRequests } from '../launcher/open-requests.ts';
 import type { Router } from '../launcher/route.ts';
+import { createAgent } from './agent.ts';
 import { Exchange, type ExchangeHost, HEADER_BYTES_MAX, type Incoming } from './exchange.ts';
 import { hasBody } from './headers.ts';
 
@@ -44,9 +45,11 @@ export class ProxyServer {
 
   constructor(limits = HOLD) {
     this.#limits = limits;
-    const agent = (timeout: number) => new http.Agent({ keepAlive: true, timeout });
     this.#host = {
-      agents: { application: agent(APPLICATION_IDLE_MS), launchers: agent(LAUNCHER_IDLE_MS) },
+      agents: {
+        application: createAgent(APPLICATION_IDLE_MS),
+        launchers: createAgent(LAUNCHER_IDLE_MS),
+      },
       returned: exchange => this.#hold(exchange),
       becameEndless: () => this.#open.changed(),
       ended: exchange => {

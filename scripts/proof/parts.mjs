@@ -144,7 +144,7 @@ export function proofParts(isNight) {
     library: {
       'library-tests': step(120, ...testsOf('core', 'shared', 'library')),
       instances: step(30, platform('instances', 'deployment', 'cluster', 'pm2')),
-      applications: step(90, platform('applications')),
+      applications: step(120, platform('applications')),
     },
     server: {
       'server-tests': step(120, ...testsOf('etcd', 'cli')),

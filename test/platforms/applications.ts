@@ -1,5 +1,6 @@
-// Strapi, Directus, Ghost, NocoDB and Payload on three nodes, by the manual. Arguments choose parts:
+// Third parties' applications on three nodes, by the manual. Arguments choose parts, with the library or under `kontiki run`:
 //   npx tsx test/platforms/applications.ts strapi directus ghost nocodb payload list
+//   npx tsx test/platforms/applications.ts run-ghost run-directus run-pocketbase run-prisma
 // It installs them from the registry, and runs them in a network namespace with only loopback, which needs root.
 // KONTIKI_APPLICATIONS names a folder that keeps the installations for the next run. After a failure the logs stay.
 
@@ -14,16 +15,36 @@ import { NOCODB } from './applications/nocodb.ts';
 import { PAYLOAD } from './applications/payload.ts';
 import { install, type Product } from './applications/product.ts';
 import { STRAPI } from './applications/strapi.ts';
+import { surviveUnderRun, type Unedited } from './applications/under-run.ts';
+import { UNEDITED } from './applications/unedited.ts';
 
-type Part = readonly [Product, (product: Product, folder: string) => Promise<unknown>];
+interface Part {
+  /** Parts with the same name share an installation. */
+  readonly name: string;
+  install(folder: string): Promise<void> | void;
+  run(folder: string): Promise<unknown>;
+}
+
+function withLibrary(
+  product: Product,
+  run: (product: Product, folder: string) => Promise<unknown> = surviveFaults,
+): Part {
+  const { name } = product;
+  return { name, install: folder => install(product, folder), run: folder => run(product, folder) };
+}
+
+function underRun(product: Unedited): [string, Part] {
+  return [`run-${product.name}`, { ...product, run: folder => surviveUnderRun(product, folder) }];
+}
 
 const PARTS: Record<string, Part> = {
-  strapi: [STRAPI, surviveFaults],
-  directus: [DIRECTUS, surviveFaults],
-  ghost: [GHOST, surviveFaults],
-  nocodb: [NOCODB, surviveFaults],
-  payload: [PAYLOAD, surviveFaults],
-  list: [STRAPI, compareLists],
+  strapi: withLibrary(STRAPI),
+  directus: withLibrary(DIRECTUS),
+  ghost: withLibrary(GHOST),
+  nocodb: withLibrary(NOCODB),
+  payload: withLibrary(PAYLOAD),
+  list: withLibrary(STRAPI, compareLists),
+  ...Object.fromEntries(UNEDITED.map(underRun)),
 };
 const INSIDE = '--inside';
 const NAMESPACES = ['--net', '--pid', '--fork', '--mount-proc', '--kill-child'];
@@ -32,8 +53,7 @@ const given = process.argv.slice(2);
 if (given[0] === INSIDE) {
   // Process 1 ignores a signal for which it has no listener.
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => process.exit(1));
-  const [product, run] = PARTS[given[1]!]!;
-  console.log(given[1], await run(product, given[2]!));
+  console.log(given[1], await PARTS[given[1]!]!.run(given[2]!));
   process.exit();
 }
 
@@ -43,10 +63,10 @@ if (!chosen.every(name => Object.hasOwn(PARTS, name)))
 const kept = process.env['KONTIKI_APPLICATIONS'];
 const top = kept ? resolve(kept) : temporaryDirectory();
 for (const name of chosen) {
-  const [product] = PARTS[name]!;
-  const folder = join(top, product.name);
+  const part = PARTS[name]!;
+  const folder = join(top, part.name);
   try {
-    install(product, folder);
+    await part.install(folder);
     runIsolated(name, folder);
   } catch (error) {
     console.error(`${name} FAILED; the logs are in ${folder}`, error);

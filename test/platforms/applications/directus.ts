@@ -3,7 +3,7 @@
 import { call, commandOfRow, filesOf, PRELOAD_PAGE, type Product, writeFiles } from './product.ts';
 
 const TOKEN = 'only-for-this-trial';
-const ADMIN = { authorization: `Bearer ${TOKEN}` };
+export const ADMIN = { authorization: `Bearer ${TOKEN}` };
 
 export const DIRECTUS: Product = {
   name: 'directus',

@@ -8,7 +8,7 @@ import { Server, WAIT_MS } from './processes.ts';
 import { call, commandOfRow, filesOf, PRELOAD_PAGE, type Product, writeFiles } from './product.ts';
 
 const SITE = 'http://127.0.0.1:8001';
-const ADMIN = '/ghost/api/admin';
+export const ADMIN = '/ghost/api/admin';
 const OWNER = { name: 'Ada', email: 'ada@example.com', password: 'only-4-this-Trial-17' };
 const VARIABLES = {
   NODE_ENV: 'production',
@@ -45,14 +45,24 @@ export const GHOST: Product = {
     assert.equal(answer.status, 422);
     assert.deepEqual(answer, await duplicateLabelOnFile(folder));
   },
-  add: (url, title) => call(`${url}${ADMIN}/posts/`, { posts: [{ title }] }, session),
-  async titles(url, page) {
-    await booted(url);
-    const path = `${ADMIN}/posts/?fields=title&order=id&limit=100&page=${page}`;
-    const { posts } = await call<{ posts: { title: string }[] }>(url + path, undefined, session);
-    return posts.map(({ title }) => title);
-  },
+  ...postsOf(() => session),
 };
+
+export function postsOf(headers: () => object): Pick<Product, 'add' | 'titles'> {
+  return {
+    add: (url, title) => call(`${url}${ADMIN}/posts/`, { posts: [{ title }] }, headers()),
+    async titles(url, page) {
+      await booted(url);
+      const path = `${ADMIN}/posts/?fields=title&order=id&limit=100&page=${page}`;
+      const { posts } = await call<{ posts: { title: string }[] }>(
+        url + path,
+        undefined,
+        headers(),
+      );
+      return posts.map(({ title }) => title);
+    },
+  };
+}
 
 /** Ghost listens first, and answers 503 until it has booted. */
 function booted(url: string): Promise<unknown> {
@@ -65,7 +75,7 @@ function post(url: string, body: object, headers: object): Promise<Response> {
 }
 
 /** Creates the owner, and returns the headers of a session. */
-async function signIn(url: string): Promise<Record<string, string>> {
+export async function signIn(url: string): Promise<Record<string, string>> {
   await call(`${url}${ADMIN}/authentication/setup/`, { setup: [{ ...OWNER, blogTitle: 'Trial' }] });
   const login = { username: OWNER.email, password: OWNER.password };
   const response = await post(`${url}${ADMIN}/session/`, login, { origin: SITE });

@@ -51,6 +51,10 @@ export class Server {
     this.isInService = true;
   }
 
+  signal(signal: NodeJS.Signals): void {
+    this.#child!.kill(signal);
+  }
+
   async stop(signal: NodeJS.Signals): Promise<void> {
     this.isInService = false;
     this.#child!.kill(signal);

@@ -49,7 +49,10 @@ export function commandOfRow(title: string): string {
 }
 
 /** No install script runs, because they download from other hosts than the registry. */
-export function install({ unpacks, manifest, stubs = {} }: Product, folder: string): void {
+export function install(
+  { unpacks, manifest, stubs = {} }: Pick<Product, 'unpacks' | 'manifest' | 'stubs'>,
+  folder: string,
+): void {
   const text = JSON.stringify({ version: '1.0.0', private: true, unpacks, ADDED, ...manifest });
   const marker = join(folder, 'installed.json');
   if (!existsSync(marker) || readFileSync(marker, 'utf8') !== text) {
@@ -91,10 +94,16 @@ export function createProject(product: Product, folder: string): void {
 }
 
 /** Rejects unless the status is one of success. */
-export async function call<T>(url: string, body?: unknown, headers: object = {}): Promise<T> {
+export async function call<T>(
+  url: string,
+  body?: unknown,
+  headers: object = {},
+  method = body === undefined ? 'GET' : 'POST',
+): Promise<T> {
   const response = await fetch(url, {
     headers: { 'content-type': 'application/json', ...headers },
-    ...(body !== undefined && { method: 'POST', body: JSON.stringify(body) }),
+    method,
+    ...(body !== undefined && { body: JSON.stringify(body) }),
     signal: AbortSignal.timeout(60_000),
   });
   const text = await response.text();

@@ -2,7 +2,7 @@
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { checkChange } from '../../../deploy/helm/kontiki-app/files/checks.mjs';
-import { restartIfDown } from '../../../deploy/helm/kontiki-app/files/restart.mjs';
+import { restartUnready } from '../../../deploy/helm/kontiki-app/files/restart.mjs';
 
 describe('the check of the values', () => {
   const SETTINGS = { name: 'shop', replicas: 3, image: 'shop:1', volumes: '5Gi', revision: 3 };
@@ -51,35 +51,39 @@ describe('the check of the values', () => {
 });
 
 const at = (minute: number) => `2027-01-31T14:0${minute}:00Z`;
-const WAITING = { isNew: false, ready: 'False', revision: 'newest', changedAt: 1, runs: true };
+const WAITING = { isNew: false, ready: 0, revision: 'newest', changedAt: 1, runs: true };
 
 test.each([
-  ['pods that import or restore', {}, false],
-  ['a corrected Secret', { changedAt: 3 }, true],
-  ['corrected values', { isNew: true }, true],
-  ['a target that `kubectl set env` has corrected', { revision: 'older' }, true],
-  ['pods that crash', { runs: false }, true],
-  ['a pod that is ready', { isNew: true, changedAt: 3, ready: 'True' }, false],
-])('whether all pods restart: %s', async (_, change, restarts) => {
+  ['pods that import or restore', {}, []],
+  ['a corrected Secret', { changedAt: 3 }, ['all']],
+  ['corrected values', { isNew: true }, ['all']],
+  ['a target that `kubectl set env` has corrected', { revision: 'older' }, ['all']],
+  ['pods that crash', { runs: false }, ['all']],
+  ['a rollout that a wrong Secret has stopped', { changedAt: 3, ready: 2 }, ['shop-2']],
+  ['a pod that is catching up', { ready: 2 }, []],
+  ['unready pods that the majority needs', { changedAt: 3, ready: 1 }, []],
+])('the pods that restart: %s', async (_, change, expected) => {
   const log = vi.spyOn(console, 'log').mockImplementation(() => {});
   onTestFinished(() => log.mockRestore());
   const { isNew, ready, revision, changedAt, runs } = { ...WAITING, ...change };
-  const podOf = (isFirst: boolean) => ({
-    metadata: { labels: { 'controller-revision-hash': isFirst ? revision : 'newest' } },
+  const podOf = (i: number) => ({
+    metadata: { labels: { 'controller-revision-hash': i === 0 ? revision : 'newest' } },
     status: {
-      conditions: [{ type: 'Ready', status: isFirst ? ready : 'False' }],
+      conditions: [{ type: 'Ready', status: i < ready ? 'True' : 'False' }],
       containerStatuses: [{ name: 'app', state: runs ? { running: { startedAt: at(2) } } : {} }],
     },
   });
-  let replicas = 3;
+  const restarted: string[] = [];
   const cluster = {
-    pod: async (name: string) => (replicas === 0 ? null : podOf(name === 'shop-0')),
-    scale: async (count: number) => void (replicas = count),
+    pod: async (name: string) => (restarted.includes('all') ? null : podOf(Number(name.at(-1)))),
+    deletePod: async (name: string) => void restarted.push(name),
+    scale: async () => void restarted.push('all'),
   };
   const secret = {
     metadata: { creationTimestamp: at(0), managedFields: [{ time: at(changedAt) }] },
   };
   const sources = async () => [secret, null];
-  await restartIfDown('shop', { running: 3, isNew, updateRevision: 'newest', sources }, cluster);
-  expect(replicas === 0).toBe(restarts);
+  const set = { declared: 3, running: 3, updateRevision: 'newest' };
+  await restartUnready('shop', { ...set, isNew, sources }, cluster);
+  expect(restarted).toEqual(expected);
 });

@@ -53,7 +53,7 @@ export async function liveWithCorrections(lab: Lab, project: string) {
     await bookings.check();
     assert.equal(await podIds('seats-0', 'seats-1'), before);
     await setKey(bucket.key);
-    await seats.kubectl('delete', 'pod', 'seats-2');
+    await seats.upgrade({});
   });
   await seats.changeUnnoticed("the peers' Secret is deleted", 3, async () => {
     await seats.kubectl('delete', 'secret', 'seats-peer');

@@ -7,7 +7,7 @@ import { checkChange } from './checks.mjs';
 import { callConsole } from './console.mjs';
 import { firstRunning } from './pods.mjs';
 import { resize } from './resize.mjs';
-import { restartIfDown } from './restart.mjs';
+import { restartUnready } from './restart.mjs';
 import { guardRollout } from './rollout.mjs';
 import { callsFor, releaseFields, rolloutOf, startsRollout } from './statefulset.mjs';
 
@@ -48,7 +48,7 @@ async function prepare() {
   if (replicas < declared) return resize(name, sizes, cluster);
   if (isNew) await guardRollout(name, { ...rollout, size: declared }, cluster);
   await resize(name, sizes, cluster);
-  await restartIfDown(name, { ...rollout, ...sizes, isNew, sources }, cluster);
+  await restartUnready(name, { ...rollout, ...sizes, isNew, sources }, cluster);
 }
 
 function sources() {

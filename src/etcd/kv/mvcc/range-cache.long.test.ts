@@ -5,7 +5,10 @@ import { collectingSink } from '../../../../test/support/collecting-sink.ts';
 import { apply, bytes, compact, put, remove, txn } from '../../../../test/support/kv-commands.ts';
 import type { RangeRequest } from '../../api/kv.ts';
 import { emptyRangeRequest } from '../../api/kv-codec.ts';
+import type { RangeResult } from '../../api/results.ts';
+import { readKey } from '../../api/stored-key-value.ts';
 import { MemoryBackend } from '../backend/memory.ts';
+import { successor } from '../bytes.ts';
 import { KvMachine } from '../kv-machine.ts';
 import type { RangeJob } from './range.ts';
 import { BLOCK_BYTES_MAX, RangeCache } from './range-cache.ts';
@@ -119,6 +122,43 @@ test('a later page of a list is cached while other keys change', () => {
   expect(readsOf(machine, { ...ALL, key: bytes(keyOf(100)), limit: 100, revision })).toEqual([
     0, 0,
   ]);
+});
+
+test.each([1, 2, 3, 4])('the pages of lists have exact counts while keys change, seed %i', seed => {
+  const random = seededRandom(seed);
+  const below = (n: number) => Math.floor(random() * n);
+  const machine = filled(KEYS, seed % 2 === 0 ? 'v' : 'v'.repeat(2000));
+  const known = vi.spyOn(machine.store.rangeCache.pageCounts, 'get');
+  const anyList = () =>
+    request(keyOf(0), ['\0', keyOf(200), keyOf(250)][below(3)]!, {
+      revision: below(4) === 0 ? 0 : machine.store.revision - below(3),
+    });
+  const lists = [anyList(), anyList(), anyList()];
+  for (let i = 0; i < 600; i++) {
+    const n = below(lists.length);
+    const page = {
+      ...lists[n]!,
+      limit: 10 * (1 + below(3)),
+      keysOnly: below(5) === 0,
+      minModRevision: below(10) === 0 ? 4 : 0,
+    };
+    for (const step = start(machine, page); !step(1 + below(100)); )
+      if (below(3) === 0) apply(machine, [put, remove][below(2)]!(keyOf(below(KEYS))));
+    const { more, encodedKvs } = machine.range(page) as RangeResult;
+    lists[n] = more ? { ...page, key: successor(readKey(encodedKvs.at(-1)!)) } : anyList();
+  }
+  expect(known.mock.results.filter(({ value }) => value !== undefined).length).toBeGreaterThan(200);
+});
+
+test.each([false, true])('a later page does not read the keys after it, keysOnly %s', keysOnly => {
+  const machine = filled(KEYS, 'v'.repeat(2000));
+  const { revision } = machine.store;
+  apply(machine, put('other'));
+  const page = { ...ALL, limit: 10, revision, keysOnly };
+  const isDoneWithin20Keys = (key: string) => start(machine, { ...page, key: bytes(key) })(20);
+  expect(isDoneWithin20Keys(`${keyOf(9)}\0`)).toBe(false);
+  start(machine, page)(Infinity);
+  for (const last of [9, 19, 29]) expect(isDoneWithin20Keys(`${keyOf(last)}\0`)).toBe(true);
 });
 
 test('large values are not cached, and the small ones around them are', () => {

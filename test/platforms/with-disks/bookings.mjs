@@ -27,5 +27,5 @@ async function book(origin, seat) {
     signal: AbortSignal.timeout(10_000),
   });
   const text = await response.text();
-  return response.ok ? null : `${response.status} ${text.trim()}`;
+  return response.ok ? null : `${response.status} ${text.trim().replaceAll('\n', ' ')}`;
 }

@@ -122,6 +122,17 @@ test('WebSockets, event streams and idle connections delay no signal, and end wi
   await program.ended();
 });
 
+test('an idle connection is closed before the node, so that it brings no request that would fail', async () => {
+  const handler = `process.once('SIGTERM', () => node.close().then(() => console.log('closed')));
+    setInterval(() => {}, 1000);`;
+  const { program, send } = await start(SERVE, LISTEN, handler);
+  await text(await send('/'));
+  void program.kill('SIGTERM');
+  await program.says('closed');
+  // The client tries a new connection, which a load balancer would give to another replica.
+  await expect(send('/live')).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+});
+
 test('an event stream that answers a POST finishes, beside an open WebSocket', async () => {
   const { program, port, send, stopsListening } = await start(SERVE, LISTEN);
   await upgrade(port);

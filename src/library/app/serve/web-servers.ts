@@ -1,7 +1,7 @@
 // Observes the requests of this process's HTTP servers, and stops those servers for a shutdown.
 
 import type { EventEmitter } from 'node:events';
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type {
   Http2ServerRequest,
   Http2Session,
@@ -57,8 +57,8 @@ export class WebServers {
   }
 
   /**
-   * Stops listening, and resolves when the requests have finished, or after `limitMs`. Idle connections, WebSockets and
-   * event streams may remain. Each later request ends its connection, and the sessions of HTTP/2 get GOAWAY.
+   * Stops listening, and resolves when the requests have finished, or after `limitMs`. WebSockets and event streams may
+   * remain. Each later request ends its connection, and the sessions of HTTP/2 get GOAWAY.
    */
   async close(limitMs: number): Promise<void> {
     this.#isClosing = true;
@@ -70,8 +70,14 @@ export class WebServers {
     while (performance.now() < until) {
       await pause(POLL_MS);
       if (this.#responses.isBusy) this.#lastRequestAt = performance.now();
-      else if (!hasConnections || performance.now() - this.#lastRequestAt >= QUIET_MS) return;
+      else if (!hasConnections || performance.now() - this.#lastRequestAt >= QUIET_MS)
+        return this.#closeIdleConnections();
     }
+  }
+
+  /** A later request on such a connection would meet a node that has closed. */
+  #closeIdleConnections(): void {
+    for (const server of this.#open) (server as Partial<HttpServer>).closeIdleConnections?.();
   }
 
   /** After close(), ends the WebSockets and event streams, which would keep the process alive. */

@@ -156,11 +156,14 @@ async function instances(count: number) {
   return { service, observer, nodes };
 }
 
-test('every problem is raised here, but for those of mixed-service.proof.test.ts and declared-members.test.ts', () => {
+test('every problem is raised here, but for those of mixed-service.proof.test.ts, declared-members.test.ts and test/library/run', () => {
   const source = readFileSync(import.meta.filename, 'utf8');
   expect(untested('library', source).sort()).toEqual([
     'ALARM',
+    'APPLICATION_DOWN',
+    'FILE_SET_ASIDE',
     'LINK_ONE_WAY',
+    'RELEASE_FAILED',
     'SIZE_MISMATCH',
     'VERSIONS_MIXED',
   ]);

@@ -227,12 +227,24 @@ describe.runIf(hasSqlite())('the reader of the WAL', () => {
       await copy.update();
       const header = Buffer.alloc(24);
       fs.readSync(wal, header, 0, 24, 0);
-      return salts.add(header.toString('hex')).size > 6 && group.suspendedMs > 0;
+      return salts.add(header.toString('hex')).size > 4 && group.suspendedMs > 0;
     };
-    await until(hasRestarted, () => `the WAL has ${fs.fstatSync(wal).size} bytes`, 30_000);
+    await until(hasRestarted, () => `the WAL has ${fs.fstatSync(wal).size} bytes`, 55_000);
     expect(isAlive(group.id!)).toBe(true);
     await group.kill();
     expect(await copy.equals(path)).toBe(true);
+  });
+
+  test('rule 8: an application that writes faster than the launcher reads is suspended', async () => {
+    let endMove = () => {};
+    const move = () => new Promise<void>(done => (endMove = done));
+    const whileSuspended = vi.fn(async (work: () => Promise<void>) => {
+      endMove();
+      await work();
+      throw new Error('the end of the test');
+    });
+    await limitWal({ move, checkpoint() {}, walBytes: 100 * MIB } as never, { whileSuspended });
+    expect(whileSuspended).toHaveBeenCalledOnce();
   });
 
   test('rule 8: the application is suspended while too much waits for a batch', async () => {

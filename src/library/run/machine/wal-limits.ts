@@ -22,15 +22,18 @@ export interface Suspendable {
 export async function limitWal(reader: WalReader, application: Suspendable): Promise<void> {
   let limit = WAL_BYTES_MAX;
   let lastBytes = 0;
+  const catchUp = async (): Promise<void> => {
+    await reader.move();
+    const bytes = reader.walBytes;
+    // A WAL that has not grown is kept by a long read of the application, or was checkpointed already.
+    if (bytes >= CHECKPOINT_BYTES && bytes !== lastBytes) await reader.checkpoint();
+    lastBytes = bytes;
+  };
   try {
     for (;;) {
       await pause(MOVE_MS);
-      await reader.move();
-      const bytes = reader.walBytes;
-      // A WAL that has not grown is kept by a long read of the application, or was checkpointed already.
-      if (bytes >= CHECKPOINT_BYTES && bytes !== lastBytes) await reader.checkpoint();
-      lastBytes = bytes;
-      if (bytes < WAL_BYTES_MAX) limit = WAL_BYTES_MAX;
+      await awaitWork(catchUp(), () => reader.walBytes >= limit, application);
+      if (lastBytes < WAL_BYTES_MAX) limit = WAL_BYTES_MAX;
       if (reader.walBytes >= limit && !(await restartWal(reader, application)))
         limit = reader.walBytes + WAL_BYTES_MAX / 2;
       if (reader.unsentBytes > UNSENT_BYTES_MAX) await awaitReplication(reader, application);
@@ -38,6 +41,17 @@ export async function limitWal(reader: WalReader, application: Suspendable): Pro
   } catch {
     // The reader keeps the error.
   }
+}
+
+/** An application may write faster than the launcher reads, so it is suspended for the rest of the work once it is too far ahead. */
+async function awaitWork(
+  work: Promise<void>,
+  isTooFarAhead: () => boolean,
+  application: Suspendable,
+): Promise<void> {
+  const done = work.then(() => true);
+  while (!(await Promise.race([done, pause(MOVE_MS, false)])))
+    if (isTooFarAhead()) return application.whileSuspended(() => work);
 }
 
 /** Returns false if a transaction of the application has kept the WAL. */

@@ -63,6 +63,12 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "the server: the leader's process crashes": "server: from the leader's crash to the next put",
     "etcd 3.4: the leader's process crashes":
       "etcd 3.4.23: from the leader's crash to the next put",
+    'a page of one client': 'a page of ten queries, µs',
+    'pages a second, 64 clients': 'a page of ten queries, 64 clients, a second',
+    'an insert of one client': 'an insert, µs',
+    'inserts a second, 64 clients': 'an insert, 64 clients, a second',
+    '20 MB': '20 MB: from SIGKILL to the next answer',
+    '2 GB': '2 GB: from SIGKILL to the next answer',
     'transactions that only run SQL': 'transactions, 64 callers on three replicas',
     'reads of one row': 'point reads, 64 callers on three replicas',
     'idle replicas': 'all requests, in a scope',

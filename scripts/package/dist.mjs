@@ -11,6 +11,7 @@ import { buildConsolePage } from './console-page.mjs';
 import { pruneDeclarations } from './declarations.mjs';
 import { sourceOf } from './entry-source.mjs';
 import { noticesOf } from './notices.mjs';
+import { WORKERS } from './workers.mjs';
 
 const CORE_GZIP_BYTES_MAX = 40 * 1000;
 const dist = join(root, 'dist');
@@ -81,13 +82,7 @@ const { metafile } = await build({
       in: join(root, 'src', `${sourceOf(out)}.ts`),
       out,
     })),
-    // Beside the module that starts it.
-    { in: join(root, 'src/cli/sim/sim-worker.ts'), out: 'shared/sim-worker' },
-    {
-      in: join(root, 'src/etcd/server/backup/scheduled/verify-worker.ts'),
-      out: 'shared/verify-worker',
-    },
-    { in: join(root, 'src/etcd/server/access/password-worker.ts'), out: 'shared/password-worker' },
+    ...WORKERS,
   ],
   chunkNames: 'shared/[name]-[hash]',
   outdir: dist,

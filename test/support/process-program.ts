@@ -4,11 +4,11 @@
 // what etcd does.
 
 import { copyFileSync, existsSync, mkdtempSync, symlinkSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import { build, type Plugin } from 'esbuild';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+import { WORKERS } from '../../scripts/package/workers.mjs';
 import { removeDirectory } from './process-ports.ts';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -32,30 +32,18 @@ async function bundle(): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'kontiki-bundle-'));
   process.once('exit', () => removeDirectory(directory));
   // Laid out like the project: the command line reads its version two folders up.
-  const outfile = join(directory, 'dist', 'cli', 'main.mjs');
+  const outdir = join(directory, 'dist');
   copyFileSync(join(root, 'package.json'), join(directory, 'package.json'));
   symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'), 'junction');
   await build({
-    entryPoints: [join(root, 'src', 'cli', 'main.ts')],
+    entryPoints: [{ in: join(root, 'src', 'cli', 'main.ts'), out: 'cli/main' }, ...WORKERS],
     bundle: true,
-    outfile,
+    outdir,
     format: 'esm',
     platform: 'node',
     target: 'node20',
-    plugins: [packagesByPath],
+    packages: 'external',
     logLevel: 'error',
   });
-  return outfile;
+  return join(outdir, 'cli', 'main.js');
 }
-
-/** The bundle lies outside the project, so it must name packages by their absolute path. */
-const packagesByPath: Plugin = {
-  name: 'packages-by-path',
-  setup(pluginBuild) {
-    const require = createRequire(join(root, 'package.json'));
-    pluginBuild.onResolve({ filter: /^[a-z@]/ }, ({ path }) => {
-      if (path.startsWith('node:')) return { external: true };
-      return { path: pathToFileURL(require.resolve(path)).href, external: true };
-    });
-  },
-};

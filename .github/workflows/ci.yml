@@ -40,6 +40,19 @@ jobs:
           path: .cache/test-times
           include-hidden-files: true
 
+  # Users' audits do not see the packages that are bundled into dist/.
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: npm run audit
+
   # The jobs below have not run yet, so a release skips them. Remove each `if` once its job has passed.
   macos:
     if: github.ref_type != 'tag'

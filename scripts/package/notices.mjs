@@ -32,3 +32,17 @@ function noticeOf(folder) {
   }
   return `## ${name} - ${version} (${license})\n\n${texts.join('\n\n')}\n`;
 }
+
+/**
+ * Reads the headings of noticesOf(), which Vite's notices have too. Vite lists the folders of preact as packages of version 0.0.0.
+ *
+ * @param {string} notices
+ * @returns {{ name: string, version: string }[]}
+ */
+export function packagesInNotices(notices) {
+  const headings = new Set(notices.match(/(?<=^## )\S+ - \d\S*(?= \(|$)/gm));
+  return [...headings]
+    .map(heading => heading.split(' - '))
+    .map(([name, version]) => ({ name, version }))
+    .filter(({ version }) => version !== '0.0.0');
+}

@@ -495,7 +495,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     only: 'library',
     severity: 'warning',
     meaning:
-      'A transaction has waited more than 5 seconds for the write lock of the database, or a migrator for its turn. Reads continue.',
+      'A transaction has waited more than 5 seconds for the write lock of the database, or a migrator for the migration lock. Reads continue.',
     advice:
       'An announced hold, as of a migration, ends by itself. If its machine has failed, start that node to end it sooner. Otherwise keep slow work out of transactions, and under overload limit the open requests.',
   },

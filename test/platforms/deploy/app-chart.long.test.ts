@@ -113,7 +113,7 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     expect(spec).toMatchObject({ podManagementPolicy: 'Parallel', serviceName: 'shop-peers' });
     expect(objects['Service/shop-peers'].spec.publishNotReadyAddresses).toBe(true);
     expect(readinessProbe.httpGet.path).toBe('/ready');
-    // Each of eight other replicas can hold its turn for ten minutes.
+    // Each of eight other replicas can hold the migration lock for ten minutes.
     expect(startupProbe.periodSeconds * startupProbe.failureThreshold).toBeGreaterThan(8 * 600);
     expect(pod.terminationGracePeriodSeconds - lifecycle.preStop.sleep.seconds).toBe(60);
     expect(securityContext.readOnlyRootFilesystem).toBe(true);

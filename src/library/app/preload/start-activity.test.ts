@@ -42,7 +42,7 @@ test('a schema change that begins in that second lets the start end as after an 
   expect(reasonAt(3500)).toBe('idle');
 });
 
-test('transactions that follow each other without a pause keep only the turn after that second', () => {
+test('transactions that follow each other without a pause keep only the migration lock after that second', () => {
   const { activity, connection, reasonAt } = begun();
   activity.listening(true);
   const send = (sql: string) => {

@@ -51,9 +51,11 @@ export class Start {
   #hasSaidStop = false;
   #hasResumedWriters = false;
   /**
-   * Requests go on while the start stops no writer. That is so once only a loop of writes is left of the start, or the
-   * second after listen() has passed. It is also so if the server was in service before, as at its first timer: a request
-   * has used the database, or it has listened for long.
+   * Whether requests may run before the start has ended, at the times when it does not stop other writers. True in three cases:
+   * - The start only repeats a write, as a timer does.
+   * - One second has passed since listen().
+   * - The server was in service before the start took the migration lock: a request had used the database, or the server had
+   *   listened for a long time.
    */
   #servesMeanwhile = false;
   #endCallback = (): void => {};
@@ -221,7 +223,7 @@ export class Start {
     this.#endCallback();
   }
 
-  /** The start keeps its turn, so a loop that is no migration delays only the starts of other replicas. */
+  /** The start keeps the migration lock, so a loop that is no migration delays only the starts of other replicas. */
   #serveIfOnlyRowsChange(): void {
     if (this.#phase !== 'running') return;
     const { activity } = this;

@@ -16,7 +16,7 @@ import type { AfterCommit } from '../tables/write-lock.ts';
 import { Batch, type BatchHost, lockLostError } from './batch.ts';
 import { FailedTransactions } from './failed-transactions.ts';
 import { dataOf, LockClient, type LockHost, TICK_MS } from './lock-client.ts';
-import { MigrationTurns, type TurnsHost } from './migration-turns.ts';
+import { MigrationLock, type MigrationLockHost } from './migration-lock.ts';
 import type { NodeWork } from './node-priority.ts';
 import {
   checkTransactionOptions,
@@ -43,7 +43,7 @@ const RELEASE_MS = 500;
 export interface WriterHost
   extends LockHost,
     NodeWork,
-    TurnsHost,
+    MigrationLockHost,
     Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'warn'> {
   readonly requestTimeoutMs: number;
   machine(): unknown;
@@ -59,7 +59,7 @@ export class Writer<D extends Draft = Draft> {
   readonly results: ResultQueue;
   readonly failedTransactions: FailedTransactions = new FailedTransactions();
   readonly waitingWrites: WaitingWrites = new WaitingWrites();
-  readonly migrationTurns: MigrationTurns;
+  readonly migrationLock: MigrationLock;
   readonly #host: WriterHost;
   readonly #table: TransactionTable;
   readonly #queue: TransactionQueue<D>;
@@ -88,7 +88,7 @@ export class Writer<D extends Draft = Draft> {
     this.#table = table;
     this.#queue = new TransactionQueue(clock);
     this.#lock = new LockClient(table, host);
-    this.migrationTurns = new MigrationTurns(host);
+    this.migrationLock = new MigrationLock(host);
     this.#session = this.#openSession(0);
     this.results = new ResultQueue({
       clock,
@@ -194,7 +194,7 @@ export class Writer<D extends Draft = Draft> {
     const { first } = this.#queue;
     const isLong = first !== undefined && this.#host.clock.now() - first.since > HOLD_MS;
     const isHeld = isLong && this.#table.lock.holder !== null && this.#host.hasLeader();
-    const wait = isHeld ? describeWait(this.#waitOf(first)) : this.migrationTurns.longWait;
+    const wait = isHeld ? describeWait(this.#waitOf(first)) : this.migrationLock.longWait;
     return localProblem('WRITE_LOCK_HELD', wait ?? false);
   }
 
@@ -212,7 +212,7 @@ export class Writer<D extends Draft = Draft> {
 
   presenceChanged(absent: AbsentPeers): void {
     this.#lock.absentWriters.set(absent);
-    this.migrationTurns.presenceChanged(absent);
+    this.migrationLock.presenceChanged(absent);
   }
 
   /** Another node's snapshot has replaced the state. The batch fails, because after a repair its version may have other rows. */
@@ -225,7 +225,7 @@ export class Writer<D extends Draft = Draft> {
   async close(): Promise<void> {
     if (this.#ended !== null) return;
     await this.#drain();
-    await this.migrationTurns.close();
+    await this.migrationLock.close();
   }
 
   async #drain(): Promise<void> {
@@ -245,7 +245,7 @@ export class Writer<D extends Draft = Draft> {
     this.#ended ??= endedError(error, 'not-applied');
     this.#interruptions += 1;
     this.results.close();
-    this.migrationTurns.stop(error);
+    this.migrationLock.stop(error);
     this.#abortAll(this.#ended);
     this.#rest();
   }

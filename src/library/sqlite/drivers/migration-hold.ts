@@ -1,10 +1,10 @@
-// One migration's use of the write lock, during its turn (docs/adr/0044). Each transaction takes that lock for itself, until one
-// changes the schema or stopWriters() is called. From then on the lock is kept, because a rebuild of a table in several
-// transactions would lose the rows that others write meanwhile.
+// The use of the write lock by the holder of the migration lock (docs/adr/0044). Each transaction takes the write lock for itself,
+// until one changes the schema or stopWriters() is called. From then on the write lock is kept, because a rebuild of a table in
+// several transactions would lose the rows that others write meanwhile.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { MigrationTurn } from '../../node/transactions/migration-turns.ts';
+import type { HeldMigrationLock } from '../../node/transactions/migration-lock.ts';
 import type { TransactionOptions } from '../../node/transactions/request.ts';
 import type { Writer } from '../../node/transactions/writer.ts';
 import type { SqlDraft } from '../machine/drafts.ts';
@@ -17,7 +17,7 @@ const ignore = (): void => {};
 export interface HoldHost {
   readonly writer: Writer<SqlDraft>;
   readonly clock: Clock;
-  readonly turn: MigrationTurn;
+  readonly migrationLock: HeldMigrationLock;
   readonly holdMs: number;
   /** Each commit that changes the schema waits for this. */
   beforeSchemaChange(): Promise<void>;
@@ -54,7 +54,9 @@ export class MigrationHold {
     this.#host = host;
     this.#usedAt = host.clock.now();
     // A callback that hangs must not keep all other nodes from starting. The kept write lock has the same limit.
-    host.turn.yieldWhen(() => this.#pending === 0 && host.clock.now() - this.#usedAt > host.holdMs);
+    host.migrationLock.yieldWhen(
+      () => this.#pending === 0 && host.clock.now() - this.#usedAt > host.holdMs,
+    );
     this.lost = new Promise((_, reject) => (this.#onLost = reject));
     this.lost.catch(ignore);
   }
@@ -77,7 +79,7 @@ export class MigrationHold {
   }
 
   /**
-   * Releases a kept write lock, and keeps the turn. The next schema change stops writers again.
+   * Releases a kept write lock, and keeps the migration lock. The next schema change stops writers again.
    *
    * @param isDue Is asked after the earlier transactions, because one of them may change the schema.
    */
@@ -117,7 +119,7 @@ export class MigrationHold {
 
   /** Throws LOCK_LOST if another migrator may have run since this one began. */
   async verify(): Promise<void> {
-    if (this.#kept === null) await this.#host.turn.verify();
+    if (this.#kept === null) await this.#host.migrationLock.verify();
   }
 
   /** Resolves when the transactions that were called so far have ended. */
@@ -130,16 +132,16 @@ export class MigrationHold {
     try {
       await this.#kept?.release();
     } finally {
-      await this.#host.turn.release();
+      await this.#host.migrationLock.release();
     }
   }
 
-  /** The kept write lock keeps the next migrator out, so the turn needs no further check then. */
+  /** The kept write lock keeps the next migrator out, so the migration lock needs no further check then. */
   async #commit(held: HeldLock): Promise<void> {
-    const { turn, beforeSchemaChange } = this.#host;
+    const { migrationLock, beforeSchemaChange } = this.#host;
     const effect = await held.scope.use(draft => draft.schemaEffect());
     const isChange = effect === 'changed' || (effect === 'same' && this.followsInterruption);
-    if (this.#kept === null) await turn.confirm();
+    if (this.#kept === null) await migrationLock.confirm();
     if (isChange) await beforeSchemaChange();
     await held.scope.commit();
     if (!isChange) return;
@@ -163,11 +165,11 @@ export class MigrationHold {
   }
 
   async #acquire(options: TransactionOptions): Promise<HeldLock> {
-    const { writer, turn } = this.#host;
+    const { writer, migrationLock } = this.#host;
     for (let attempt = 1; ; attempt++) {
-      turn.check();
+      migrationLock.check();
       try {
-        return await holdLock(writer, options, turn.check);
+        return await holdLock(writer, options, migrationLock.check);
       } catch (error) {
         const isLost = error instanceof KontikiError && error.code === 'LOCK_LOST';
         if (!isLost || attempt === ACQUIRE_ATTEMPTS) throw error;

@@ -67,7 +67,7 @@ export async function migrate<T>(
   const client = clientOf(database(given));
   const source = client.source!;
   await client.started();
-  // The holder of the turn may be waiting for the write lock of that transaction.
+  // The holder of the migration lock may be waiting for the write lock of that transaction.
   if (client.isInCallback) throw inCallbackError();
   const outer = client.migrator;
   if (outer !== null) return outer.nest(nested => callWith(nested, client, callback));
@@ -75,24 +75,24 @@ export async function migrate<T>(
   const writer = writerOf<SqlDraft>(node)!;
   const waitMs = writer.waitMsFor(holdMs);
   const isPatient = isStart || release !== undefined;
-  const turn = await writer.migrationTurns.take(holdMs, isPatient ? Infinity : waitMs);
+  const migrationLock = await writer.migrationLock.take(holdMs, isPatient ? Infinity : waitMs);
   const migrated = new MigratedRelease(source, release);
   const removed = new RemovedColumns(source);
   const beforeSchemaChange = async (): Promise<void> => {
-    turn.protect();
+    migrationLock.protect();
     removed.beforeSchemaChange();
     await migrated.begin();
   };
   const finish = async (): Promise<void> => {
     await removed.warn(hold.keptLock);
     await migrated.finish();
-    turn.unprotect();
+    migrationLock.unprotect();
   };
   const { clock } = node.inspector;
   const hold: MigrationHold = new MigrationHold({
     writer,
     clock,
-    turn,
+    migrationLock,
     holdMs,
     beforeSchemaChange,
     finish,
@@ -107,7 +107,7 @@ export async function migrate<T>(
       await migrated.beginLocked();
     }
     // Most starts migrate nothing, and may last for minutes. So a shutdown waits for a start only after a schema change.
-    if (!isStart) turn.protect();
+    if (!isStart) migrationLock.protect();
     result = await callWith(new Migrator(source, hold), client, callback);
     // After the loss of the lock, the callback may have swallowed the failures of its statements.
     if (hold.keptLock?.isOpen) await finish();

@@ -1,4 +1,4 @@
-// The lock by which migrators take turns, in virtual time.
+// The queue of the migration lock, in virtual time.
 
 import { describe, expect, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
@@ -96,7 +96,7 @@ describe.runIf(HAS_SQLITE)('a start that changes no schema', () => {
     expect(await emptyStart(1)).toBeLessThan(1000);
   });
 
-  test('keeps its turn while a statement blocks its node for nearly holdMs', async () => {
+  test('keeps the migration lock while a statement blocks its node for nearly holdMs', async () => {
     const { replicas, nodeOf, run, start } = await open();
     const { clock } = replicas[0]!;
     const db = database(nodeOf(1));
@@ -116,7 +116,7 @@ describe.runIf(HAS_SQLITE)('a start that changes no schema', () => {
     expect(order).toEqual([1, 2]);
   });
 
-  test('gives its turn up after holdMs without a transaction, if another start waits', async () => {
+  test('gives the migration lock up after holdMs without a transaction, if another start waits', async () => {
     const { clock, nodeOf, hang, emptyStart } = await open();
     await hang(1, 15_000);
     const problems = pause(clock, 8000).then(() => nodeOf(2).health().problems);

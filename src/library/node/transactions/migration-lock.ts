@@ -1,4 +1,4 @@
-// The lock by which migrators take turns (docs/adr/0044). It excludes only other migrators, and is a reserved name in the
+// The migration lock (docs/adr/0044). It excludes only other migrators, and is a reserved name in the
 // table of distributed locks.
 //
 // Unlike a user's lock, it does not expire by the holder's own clock, because a slow statement blocks the holder. The holder
@@ -26,7 +26,7 @@ const REMIND_MS = 10_000;
 /** close() waits this long for the releases. */
 const RELEASE_MS = 500;
 
-export interface TurnsHost extends Pick<LockHost, 'id' | 'clock' | 'random' | 'catchUp'> {
+export interface MigrationLockHost extends Pick<LockHost, 'id' | 'clock' | 'random' | 'catchUp'> {
   lockTable(): LockTable;
   proposeLock(command: LockCommand): Promise<unknown>;
   /** Whether this node leads, and the other node is no longer a member. */
@@ -35,16 +35,16 @@ export interface TurnsHost extends Pick<LockHost, 'id' | 'clock' | 'random' | 'c
   warn(text: string): void;
 }
 
-export interface MigrationTurn {
-  /** Throws LOCK_LOST unless this node's state has the turn. Only the holder of the write lock can rely on that. */
+export interface HeldMigrationLock {
+  /** Throws LOCK_LOST unless this node's state has the migration lock. Only the holder of the write lock can rely on that. */
   check(): void;
-  /** Renews the turn if that is due, and then checks it. */
+  /** Renews the migration lock if that is due, and then checks it. */
   confirm(): Promise<void>;
   /** As check(), on a linearizable read. It waits until the cluster answers. */
   verify(): Promise<void>;
-  /** Gives the turn up as soon as `isIdle` returns true while another migrator waits. */
+  /** Gives the lock up as soon as `isIdle` returns true while another migrator waits. */
   yieldWhen(isIdle: () => boolean): void;
-  /** Makes a shutdown wait for the release. Throws STOPPED if the node is closing, and does not wait for this turn already. */
+  /** Makes a shutdown wait for the release. Throws STOPPED if the node is closing, and does not wait for this migration already. */
   protect(): void;
   unprotect(): void;
   /** Never rejects. */
@@ -65,18 +65,18 @@ interface Request {
   error: KontikiError | null;
 }
 
-export class MigrationTurns {
-  readonly #host: TurnsHost;
+export class MigrationLock {
+  readonly #host: MigrationLockHost;
   readonly #requests = new Map<string, Request>();
   /** The releases in flight, by the id of their request. */
   readonly #releases = new Map<string, Promise<void>>();
   #absent: AbsentPeers = new Map();
-  /** Null while no node has or wants the turn. */
+  /** Null while no node has or wants the migration lock. */
   #ticker: Timer | null = null;
   #refusesNew = false;
   #ended: KontikiError | null = null;
 
-  constructor(host: TurnsHost) {
+  constructor(host: MigrationLockHost) {
     this.#host = host;
   }
 
@@ -92,7 +92,7 @@ export class MigrationTurns {
    *
    * @param waitMs The longest wait behind one holder.
    */
-  async take(holdMs: number, waitMs: number): Promise<MigrationTurn> {
+  async take(holdMs: number, waitMs: number): Promise<HeldMigrationLock> {
     const { id: node, clock, random } = this.#host;
     const request: Request = {
       id: `${node}/${random().toString(36).slice(2)}`,
@@ -118,7 +118,7 @@ export class MigrationTurns {
     request.isHeld = true;
     const check = (): void => {
       if (this.#ended !== null) throw ownError(this.#ended);
-      if (!this.#requests.has(id) || this.#queue[0]?.id !== id) throw turnLostError();
+      if (!this.#requests.has(id) || this.#queue[0]?.id !== id) throw lockLostError();
     };
     return {
       check,
@@ -282,7 +282,7 @@ export class MigrationTurns {
     const [holder] = this.#queue;
     if (holder === undefined) return null;
     const name = this.#host.nameOf(requestInfo(this.#host.lockTable(), holder).node);
-    return `This node waits for its turn to migrate, until ${name} has ended its start or migration, or has been silent for ${holder.ttlMs} ms.`;
+    return `This node waits for the migration lock, until ${name} has ended its start or migration, or has been silent for ${holder.ttlMs} ms.`;
   }
 
   #timeoutError({ error: cause }: Request, waitMs: number): KontikiError {
@@ -295,7 +295,7 @@ function isTransient(error: unknown): boolean {
   return error instanceof KontikiError && TRANSIENT_CODES.has(error.code);
 }
 
-function turnLostError(): KontikiError {
+function lockLostError(): KontikiError {
   const text =
     'this migration writes nothing more, because it has lost the migration lock while its node was blocked, cut off or idle for longer than holdMs. Another node may have migrated since, so run it again from its beginning.';
   return new KontikiError('LOCK_LOST', 'not-applied', text);

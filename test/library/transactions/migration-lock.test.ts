@@ -1,7 +1,7 @@
 // The migrators of node 1 in virtual time. The table of locks applies each command at once, and the test plays node 2.
 
 import { expect, test } from 'vitest';
-import { MigrationTurns } from '../../../src/library/node/transactions/migration-turns.ts';
+import { MigrationLock } from '../../../src/library/node/transactions/migration-lock.ts';
 import { type LockCommand, LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
 import { VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
 import { failure, outcomeOf } from './lone-writer.ts';
@@ -27,9 +27,9 @@ function setUp() {
   let index = 0;
   const apply = (command: LockCommand) => {
     table.apply({ index: ++index, term: 1 }, command);
-    turns.applied();
+    lock.applied();
   };
-  const turns = new MigrationTurns({
+  const lock = new MigrationLock({
     id: 1,
     clock,
     random: () => 0.5,
@@ -45,37 +45,37 @@ function setUp() {
   });
   return {
     clock,
-    turns,
+    lock,
     sent,
     warnings,
     readErrors,
-    take: () => turns.take(5000, 60_000),
+    take: () => lock.take(5000, 60_000),
     other: (verb: 'claim' | 'release') => apply({ do: verb, ...OTHER }),
     holder: () => table.holder(OTHER.name)?.id[0],
   };
 }
 
-test('a migrator gets its turn only after the earlier one has ended', async () => {
+test('a migrator gets the lock only after the earlier one has ended', async () => {
   const { clock, take, other } = setUp();
   other('claim');
-  let hasTurn = false;
-  void take().then(() => (hasTurn = true));
+  let isHeld = false;
+  void take().then(() => (isHeld = true));
   await clock.advance(200);
-  expect(hasTurn).toBe(false);
+  expect(isHeld).toBe(false);
   other('release');
   await clock.advance(50);
-  expect(hasTurn).toBe(true);
+  expect(isHeld).toBe(true);
 });
 
-test('a migrator renews its turn each second, and loses it with release()', async () => {
+test('a migrator renews the lock each second, and loses it with release()', async () => {
   const { clock, sent, take, holder } = setUp();
-  const turn = await take();
+  const held = await take();
   await clock.advance(2000);
-  await turn.release();
-  await turn.release();
+  await held.release();
+  await held.release();
   expect(sent).toEqual(['claim 0', 'renew 1000', 'renew 2000', 'release 2000']);
   expect(holder()).toBeUndefined();
-  await expect(turn.confirm()).rejects.toMatchObject({ code: 'LOCK_LOST' });
+  await expect(held.confirm()).rejects.toMatchObject({ code: 'LOCK_LOST' });
 });
 
 test.each([
@@ -83,7 +83,7 @@ test.each([
   [true, false, '1'],
   [false, true, '1'],
 ])(
-  'a migrator gives up its turn only if it is idle (%s) and another waits (%s)',
+  'a migrator gives up the lock only if it is idle (%s) and another waits (%s)',
   async (isIdle, isAwaited, node) => {
     const { clock, take, other, holder } = setUp();
     (await take()).yieldWhen(() => isIdle);
@@ -95,40 +95,40 @@ test.each([
 
 test('verify() repeats its read after a transient error, and fails with any other', async () => {
   const { clock, readErrors, take } = setUp();
-  const turn = await take();
+  const held = await take();
   readErrors.push(failure('NO_LEADER'), failure('STOPPED'));
-  const outcome = outcomeOf(turn.verify());
+  const outcome = outcomeOf(held.verify());
   await clock.advance(100);
   expect(await outcome).toBe('STOPPED not-applied');
 });
 
 test('close() leaves the queue, and fails the migrator that waits', async () => {
-  const { clock, turns, take, other, holder } = setUp();
+  const { clock, lock, take, other, holder } = setUp();
   other('claim');
   let outcome: unknown;
   void outcomeOf(take()).then(result => (outcome = result));
   await clock.advance(50);
-  await turns.close();
+  await lock.close();
   other('release');
   await clock.advance(50);
   expect([outcome, holder()]).toEqual(['STOPPED not-applied', undefined]);
 });
 
-test('a wait for the turn is reported after five seconds, and logged every ten', async () => {
-  const { clock, turns, warnings, take, other } = setUp();
+test('a wait for the lock is reported after five seconds, and logged every ten', async () => {
+  const { clock, lock, warnings, take, other } = setUp();
   other('claim');
   void take();
   await clock.advance(5000);
-  expect(turns.longWait).toBeNull();
+  expect(lock.longWait).toBeNull();
   await clock.advance(1);
-  expect(turns.longWait).toContain('until app-2 has ended');
+  expect(lock.longWait).toContain('until app-2 has ended');
   await clock.advance(15_000);
-  const logged = `${turns.longWait} If that node is a worker with replicateSqliteFile(), lower its holdMs to shorten its start.`;
+  const logged = `${lock.longWait} If that node is a worker with replicateSqliteFile(), lower its holdMs to shorten its start.`;
   expect(warnings).toEqual([logged, logged]);
 });
 
-test('applied entries start no timer while no node has or wants the turn', () => {
-  const { clock, turns } = setUp();
-  turns.applied();
+test('applied entries start no timer while no node has or wants the lock', () => {
+  const { clock, lock } = setUp();
+  lock.applied();
   expect(clock.startedTimers).toBe(0);
 });

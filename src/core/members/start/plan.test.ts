@@ -1,6 +1,5 @@
-// Each row of the manual's table, and the safety rules over all combinations of an empty node's facts.
+// Each situation of a starting member, and the safety rules over all combinations of an empty node's facts.
 
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Introduction } from '../../wire/introduction.ts';
 import { encodeEmptyNodeStatus, IMPORT } from '../empty-node-status.ts';
@@ -69,64 +68,152 @@ const unused = {
   hasRoom: true,
 } as const;
 
-/** A part of the row's text, the facts, and the reason for waiting. */
-const ROWS: [string, StartFacts, string?][] = [
-  ['It has data', intact],
-  ['has not answered', { ...intact, successors: null, waitedMs: 3000 }],
-  ['has replaced', { ...intact, successors: [NEWER] }, 'superseded'],
-  ['has a leader', { ...intact, successors: [NEWER], hasLeader: true }],
-  ['just restored', { ...intact, successors: [NEWER], isJustRestored: true }],
-  ['ignore', { ...intact, isIgnored: true }, 'clusterIgnored'],
-  ['names it', named],
-  ['replaced before', { ...named, successors: [NEWER] }],
-  ['damaged', { directory: 'damaged', autoRepair: false }],
-  ['--auto-repair', { directory: 'damaged', autoRepair: true }],
-  ['removed', { directory: 'removed', autoMembers: false }],
-  ['--auto-members', { directory: 'removed', autoMembers: true }],
-  ['no room', { ...unused, hasSetAside: true, hasRoom: false }],
-  ['locked', { directory: 'unusable' }],
-  ['never joined', unused],
-  ['invalid', { ...unused, hasInvalidSettings: true }],
-  ['has added it', empty([{ ...WITH_DATA, members: [member(1, 11)] }])],
-  ['a peer has data', empty([WITH_DATA]), 'dataGone'],
-  ['damaged data', empty([DAMAGED]), 'peerNeedsRepair'],
-  ['does not answer', empty([]), 'noAnswer'],
-  ['may only join', empty([EMPTY], { goal: 'join' }), 'noCluster'],
-  ['different members', empty([OTHER_LIST]), 'differentInitialMembers'],
-  ['taken its id', empty([], { problems: new Map([[2, { problem: 7 }]]) }), 'noAnswer'],
-  ['no backup', empty([EMPTY])],
+/** The situation, the action, the facts, and the reason for waiting. */
+const ROWS: [string, string, StartFacts, string?][] = [
+  ['it has data', 'open', intact],
   [
-    'one has [the guard]',
+    'it has data, and the backup location is missing or has not answered for 3 seconds',
+    'open',
+    { ...intact, successors: null, waitedMs: 3000 },
+  ],
+  [
+    'it has data that a restored or recovered cluster has replaced',
+    'wait',
+    { ...intact, successors: [NEWER] },
+    'superseded',
+  ],
+  [
+    'it has such replaced data, but its cluster still has a leader',
+    'open',
+    { ...intact, successors: [NEWER], hasLeader: true },
+  ],
+  [
+    'it was just restored by hand, and an earlier attempt with the same id was replaced',
+    'open',
+    { ...intact, successors: [NEWER], isJustRestored: true },
+  ],
+  [
+    'it has the data of a cluster that its --backup-ignore-clusters names',
+    'wait',
+    { ...intact, isIgnored: true },
+    'clusterIgnored',
+  ],
+  ['--recover-from names it and its cluster', 'recover', named],
+  ['--recover-from names data that was replaced before', 'open', { ...named, successors: [NEWER] }],
+  ['its data is damaged', 'refuse', { directory: 'damaged', autoRepair: false }],
+  [
+    'its data is damaged, with --auto-repair',
+    'replace',
+    { directory: 'damaged', autoRepair: true },
+  ],
+  ['it was removed', 'refuse', { directory: 'removed', autoMembers: false }],
+  ['it was removed, with --auto-members', 'replace', { directory: 'removed', autoMembers: true }],
+  [
+    'it was replaced, and has no room for a new copy',
+    'refuse',
+    { ...unused, hasSetAside: true, hasRoom: false },
+  ],
+  [
+    "its directory is locked, forbidden, another node's, or from a newer release",
+    'refuse',
+    { directory: 'unusable' },
+  ],
+  ['it has never joined, and its id, address or cluster token has changed', 'replace', unused],
+  [
+    'it has never joined, and its --initial-* flags are invalid',
+    'refuse',
+    { ...unused, hasInvalidSettings: true },
+  ],
+  [
+    'it is empty, and a cluster has added it',
+    'join',
+    empty([{ ...WITH_DATA, members: [member(1, 11)] }]),
+  ],
+  ['it is empty, and a peer has data', 'wait', empty([WITH_DATA]), 'dataGone'],
+  [
+    'it is empty, and only a peer with damaged data answers',
+    'wait',
+    empty([DAMAGED]),
+    'peerNeedsRepair',
+  ],
+  ['it is empty, and an initial member does not answer', 'wait', empty([]), 'noAnswer'],
+  [
+    'it is empty, and may only join, as with --initial-cluster-state existing',
+    'wait',
+    empty([EMPTY], { goal: 'join' }),
+    'noCluster',
+  ],
+  [
+    'all are empty, but list different members',
+    'wait',
+    empty([OTHER_LIST]),
+    'differentInitialMembers',
+  ],
+  [
+    'all are empty, but one has taken its id from a cluster that is now gone',
+    'wait',
+    empty([], { problems: new Map([[2, { problem: 7 }]]) }),
+    'noAnswer',
+  ],
+  ['all are empty, and there is no backup', 'bootstrap', empty([EMPTY])],
+  [
+    'all are empty, there is no backup, and one has the guard',
+    'wait',
     empty([EMPTY], { settings: { ...settings, refusesEmpty: true } }),
     'emptyRefused',
   ],
-  ['all have', empty([IMPORTS], { settings: importing })],
-  ['only some', empty([EMPTY], { settings: importing }), 'importsDiffer'],
   [
-    'import fails',
+    'all are empty, there is no backup, and all have importFrom',
+    'restore',
+    empty([IMPORTS], { settings: importing }),
+  ],
+  [
+    'all are empty, there is no backup, and only some would import',
+    'wait',
+    empty([EMPTY], { settings: importing }),
+    'importsDiffer',
+  ],
+  [
+    'all are empty, there is no backup, and the import fails',
+    'wait',
     empty([IMPORTS], { settings: importing, lookup: { kind: 'importFailed', problem: '' } }),
     'importFailed',
   ],
-  ['the same backup', empty([AGREES], { lookup: FOUND })],
-  ['unreadable', empty([EMPTY], { lookup: UNREADABLE }), 'backupUnreadable'],
-  ['different backups', empty([EMPTY], { lookup: FOUND }), 'backupsDiffer'],
-  ['another cluster', empty([EMPTY], { lookup: UNDECIDED }), 'backupUndecided'],
-  ['not declared and has data', empty([AGREES, WITH_DATA], { lookup: GROWN }), 'dataGone'],
-  ['do not answer', empty([AGREES], { lookup: GROWN }), 'votersSilent'],
+  ['all are empty, and choose the same backup', 'restore', empty([AGREES], { lookup: FOUND })],
+  [
+    'all are empty, and the location is unreadable or the backup damaged',
+    'wait',
+    empty([EMPTY], { lookup: UNREADABLE }),
+    'backupUnreadable',
+  ],
+  [
+    'all are empty, and choose different backups',
+    'wait',
+    empty([EMPTY], { lookup: FOUND }),
+    'backupsDiffer',
+  ],
+  [
+    'all are empty, and the backups belong to another cluster, or to several',
+    'wait',
+    empty([EMPTY], { lookup: UNDECIDED }),
+    'backupUndecided',
+  ],
+  [
+    'all are empty, and the backup names a voter that is not declared and has data',
+    'wait',
+    empty([AGREES, WITH_DATA], { lookup: GROWN }),
+    'dataGone',
+  ],
+  [
+    'all are empty, and most voters that the backup names are not declared and do not answer',
+    'wait',
+    empty([AGREES], { lookup: GROWN }),
+    'votersSilent',
+  ],
 ];
 
-test('each row of the table in the manual is what the decision does', () => {
-  const page = readFileSync('docs/operate/startup.md', 'utf8');
-  const rows = [...page.matchAll(/^\| (.*?) \| ([a-z]+) \|/gm)];
-  expect(rows).toHaveLength(ROWS.length);
-  for (const [i, [text, facts, code]] of ROWS.entries()) {
-    const [, situation, action] = rows[i]!;
-    expect(situation).toContain(text);
-    expect(planStart(facts), situation).toMatchObject({
-      action,
-      ...(code && { reason: { code } }),
-    });
-  }
+test.for(ROWS)('%s: %s', ([, action, facts, code]) => {
+  expect(planStart(facts)).toMatchObject({ action, ...(code && { reason: { code } }) });
 });
 
 test('of all combinations, only those in which nothing can be lost start a cluster', () => {

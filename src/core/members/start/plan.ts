@@ -1,5 +1,5 @@
-// The start-up decision: what a starting member does, as a pure function of what it has inspected. Its cases are the
-// table in docs/operate/startup.md. replica/start.ts executes the plans that need a closed data directory, and the
+// The start-up decision: what a starting member does, as a pure function of what it has inspected. plan.test.ts lists its
+// cases, and docs/operate/startup.md the common ones. replica/start.ts executes the plans that need a closed data directory, and the
 // members' core those that need a running replica. Both ask again whenever a fact changes.
 
 import { unreachable } from '../../raft/assert.ts';

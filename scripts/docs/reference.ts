@@ -9,8 +9,7 @@ import { ANSWER_BYTES_MAX } from '../../src/etcd/kv/mvcc/response-budget.ts';
 import { CONFIG_DEFAULTS as SERVER } from '../../src/etcd/server/config/config.ts';
 import { alternativesOf, membersOf, type Row } from './comments.ts';
 import { pagesWithFigures } from './figures.ts';
-import { bytes, count, libraryLimits, serverAndToolLimits, sqliteLimits } from './fixed-limits.ts';
-import { problemRows } from './problem-rows.ts';
+import { bytes, count, libraryLimits, serverLimits, sqliteLimits } from './fixed-limits.ts';
 
 const MARKER =
   '<!-- From here on `npm run generate -- docs` writes this page from the sources. -->';
@@ -62,22 +61,21 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'testCluster()': ['verify/testing/test-cluster TestClusterOptions'],
 };
 
+/** The options of the lower layer that the table of joinCluster() explains. */
+const AS_IN_JOIN: Readonly<Record<string, readonly string[]>> = {
+  'createNode()': ['`refuseEmptyCluster`', '`runJobs`', '`thread`'],
+  'createNode() with instances': ['`role`', '`zone`'],
+};
+
 /** The whole text of each page, by its file. */
 export function referencePages(): [file: string, text: string][] {
   const codes = alternativesOf('src/core/base/errors.ts', 'ErrorCode').sort();
   const options = Object.entries(OPTIONS).flatMap(([call, sources]) => [
     `## ${call}`,
-    table(['option', 'meaning'], sources.flatMap(optionsIn)),
+    table(['option', 'meaning'], optionRows(call, sources)),
   ]);
   return [
     page('docs/reference/errors.md', [table(['code', 'meaning, and what to do'], codes)]),
-    page('docs/operate/health.md', [
-      table(['problem', 'meaning'], problemRows('both')),
-      '### Only in the server',
-      table(['problem', 'meaning'], problemRows('server')),
-      '### Only in the library',
-      table(['problem', 'meaning'], problemRows('library')),
-    ]),
     page('docs/reference/options.md', [
       ...options,
       '## Limits',
@@ -85,6 +83,13 @@ export function referencePages(): [file: string, text: string][] {
     ]),
     ...pagesWithFigures(),
   ];
+}
+
+function optionRows(call: string, sources: readonly string[]): Row[] {
+  const shared = AS_IN_JOIN[call] ?? [];
+  const own = sources.flatMap(optionsIn).filter(([name]) => !shared.includes(name));
+  if (shared.length === 0) return own;
+  return [...own, [shared.join(', '), 'As in joinCluster(), but no variable sets them.']];
 }
 
 function optionsIn(source: string): Row[] {
@@ -119,7 +124,7 @@ function limits(): string[][] {
       'the write is applied, and its caller gets an error',
     ],
     ['server: sessions of clients', count(SESSIONS_MAX), evicted],
-    ...serverAndToolLimits(),
+    ...serverLimits(),
   ];
 }
 

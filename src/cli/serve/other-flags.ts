@@ -1,4 +1,4 @@
-// The flags of etcd that have another name, no effect, or are refused. docs/reference/etcd.md has the same table.
+// The flags of etcd that have another name, no effect, or are refused. docs/reference/etcd.md lists the missing and refused ones.
 
 import { usageError } from '../terminal/report.ts';
 import type { GivenValue } from './go-flags.ts';

@@ -16,12 +16,7 @@ const linesOf = (path: string) =>
   readFileSync(new URL(path, import.meta.url), 'utf8')
     .trim()
     .split(/\r?\n/);
-const rows = linesOf('../../../docs/reference/etcd.md').map(line =>
-  line
-    .split('|')
-    .slice(1, -1)
-    .map(cell => cell.trim()),
-);
+const page = linesOf('../../../docs/reference/etcd.md');
 
 test('every flag of etcd is understood, and a switch needs no value', () => {
   const known = [...SERVE_FLAGS.names].map(name =>
@@ -34,30 +29,27 @@ test('every flag of etcd is understood, and a switch needs no value', () => {
   ).toEqual([]);
 });
 
-function stateOf(name: string): [state: string, words: string] {
+/** Also checks that the server gives a reason for a flag that does not work. */
+function stateOf(name: string): string {
   const today = OLD_NAMES[name] ?? name;
-  const used = USED_FLAGS.find(flag => flag.name === today);
-  if (used !== undefined) return ['works', used.brief];
+  if (USED_FLAGS.some(flag => flag.name === today)) return 'Works';
   const start = () => serveSettings([`--${name}=true`], {});
   const why = REFUSED_FLAGS[today]?.why;
   if (why !== undefined) {
     expect(start).toThrow(`--${name}: ${why}`);
-    return ['refused', why];
+    return 'Refused';
   }
   const [, reason = ''] = start().warnings.join().split(`--${name} has no effect here: `);
   expect(reason, name).not.toBe('');
-  return [today in MISSING_FLAGS ? 'missing' : 'no effect', reason];
+  return today in MISSING_FLAGS ? 'Missing' : 'No effect';
 }
 
-test('a missing or refused flag has one row, with its state and the reason that the server gives', () => {
-  for (const name of SERVE_FLAGS.names) {
-    const own = rows.filter(([flags]) => flags?.split(', ').includes(`\`--${name}\``));
-    const [state, words] = stateOf(name);
-    expect(
-      own.map(row => row.slice(1)),
-      name,
-    ).toEqual(state === 'missing' || state === 'refused' ? [[state, words]] : []);
-  }
+test.each(['Missing', 'Refused'])('the manual lists the flags of the state "%s"', state => {
+  const line = page.find(one => one.startsWith(`- **${state}:**`))!;
+  const listed = [...line.matchAll(/`--([\w-]+)`/g)].map(([, name]) => name);
+  const names = [...SERVE_FLAGS.names].filter(name => stateOf(name) === state);
+  const isOldSpelling = (name: string) => names.some(other => name === `experimental-${other}`);
+  expect(listed.sort()).toEqual(names.filter(name => !isOldSpelling(name)).sort());
 });
 
 test('the help explains each flag that works', () => {
@@ -69,7 +61,7 @@ test('the help explains each flag that works', () => {
     ).toContain(brief);
 });
 
-test('each call is listed as served or as missing', () => {
+test('each call is served, and the manual names its service', () => {
   const config = { watchProgressNotifyIntervalMs: 1000, electionTimeoutMs: 1000 };
   const { handlers, close } = createServices(
     { host: systemMemberHost, config } as Member,
@@ -80,8 +72,8 @@ test('each call is listed as served or as missing', () => {
     Object.values(service).map(({ path }) => path),
   );
   for (const path of paths.filter(path => !path.startsWith('/kontiki'))) {
-    const [, service, call] = /(\w+)\/(\w+)$/.exec(path)!;
-    const [, served, missing] = rows.find(([name]) => name === service)!;
-    expect((path in handlers ? served : missing)!.split(', '), path).toContain(call);
+    const [, service] = /(\w+)\/\w+$/.exec(path)!;
+    expect(path in handlers, path).toBe(true);
+    expect(page.find(line => line.includes('has every call'))).toContain(service);
   }
 });

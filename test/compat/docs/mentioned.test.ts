@@ -31,7 +31,7 @@ test('each message in the tables of the pages on troubleshooting and messages is
     .join('');
   const cells = [...page.matchAll(/^\| (`.*?`) \|/gm)].flatMap(([, cell]) => cell!.split('`, `'));
   const quoted = cells.map(cell => cell.replaceAll('`', '')).filter(cell => cell.includes(' '));
-  expect(quoted.length).toBeGreaterThan(15);
+  expect(quoted.length).toBeGreaterThan(10);
   expect(quoted.filter(message => !sources.includes(message))).toEqual([]);
 });
 

@@ -2,6 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { referencePages } from '../../../scripts/docs/reference.ts';
+import { PROBLEM_NAMES } from '../../../src/shared/health/problems.ts';
 import { allSamples, commandsIn, originalOf, PAGES, samplesOf, textOf } from './pages.ts';
 
 const found = (page: string, form: RegExp) => [...textOf(page).matchAll(form)].map(m => m[1]!);
@@ -109,6 +110,17 @@ test('the files on the page of frameworks are those that test/platforms/framewor
 
 test('the tables of errors, options and figures are those of the sources (npm run generate -- docs)', () => {
   for (const [file, text] of referencePages()) expect(textOf(file)).toBe(text);
+});
+
+test('the table of problems has each name once', () => {
+  const table = textOf('docs/operate/health.md').split('\n## Named problems')[1]!;
+  const cells = [...table.matchAll(/^\| [^|]+ \| ([^|]+) \|/gm)].map(([, names]) => names!);
+  expect(
+    cells
+      .join()
+      .match(/[A-Z_]{2,}/g)!
+      .sort(),
+  ).toEqual([...PROBLEM_NAMES].sort());
 });
 
 test('no command stands in a block without a language, where no test would run it', () => {

@@ -37,11 +37,17 @@ export interface JournalRecord {
 }
 
 export interface StoreCallOptions {
-  /** Aborted when the call has timed out or the instance has stopped. */
+  /** Aborted when the call has timed out or the instance has stopped. Start no write from then on, and free the connection. */
   readonly signal: AbortSignal;
 }
 
-/** A place for checkpoints that all instances can reach, such as a database table. One service per store. */
+/**
+ * A place for checkpoints that all instances can reach, such as a database table. One service per store. Generations and
+ * indexes need 64 bits.
+ *
+ * Each write of the cluster waits for an append, and the lease takes a few calls a second. So every call other than save()
+ * and load() must finish within a quarter of `leaseMs`, and must not wait for a save() in progress.
+ */
 export interface CheckpointStore extends Pick<BackupStore, 'load'> {
   /**
    * Compare-and-set, in one atomic step: if the store is empty or its newest checkpoint is at most `replacesUpTo`, it
@@ -59,7 +65,8 @@ export interface CheckpointStore extends Pick<BackupStore, 'load'> {
   saveAside?(checkpoint: InstanceCheckpoint, options: StoreCallOptions): Promise<void>;
   /**
    * The records above this sequence number in order, or only the first few of them; with `'last'`, the last record.
-   * Null if the store can't keep a journal. A store has all three journal methods or none.
+   * Null if the store can't keep a journal; it is then asked again every few seconds. After any other result, null counts
+   * as a failure. A store has all three journal methods or none.
    */
   loadJournal?(
     after: number | 'last',
@@ -74,7 +81,10 @@ export interface CheckpointStore extends Pick<BackupStore, 'load'> {
   pruneJournal?(before: number, options: StoreCallOptions): Promise<void>;
   /** Whether load() would return anything. With a journal, the leader asks every few seconds, and saves a missing checkpoint again. */
   hasCheckpoint?(options: StoreCallOptions): Promise<boolean>;
-  /** Adds a message to the mailbox with this name, for the calls of standbys. A store has both message methods or neither. */
+  /**
+   * Adds a message to the mailbox with this name, for the calls of standbys. Messages need not be durable. Delete one that
+   * nobody takes for ten minutes. A store has both message methods or neither.
+   */
   sendMessage?(mailbox: string, data: Uint8Array, options: StoreCallOptions): Promise<void>;
   /** Removes and returns the messages of a mailbox, those of one sender in order. No message is ever returned twice. */
   takeMessages?(mailbox: string, options: StoreCallOptions): Promise<readonly Uint8Array[]>;

@@ -13,7 +13,7 @@ import { diskMembersOf, planJoin } from '../entry/join/plan.ts';
 import { systemPlatform } from '../entry/join/platform.ts';
 import type { BackupSettings } from '../node/backups/options.ts';
 import { portOf } from '../node/runtime/application-port.ts';
-import { sqliteDatabase } from '../sqlite/machine/sqlite-database.ts';
+import { oneWriterDatabase } from '../sqlite/machine/sqlite-database.ts';
 import { sqlite } from '../sqlite/native.ts';
 import { openAdmin } from './admin/admin-port.ts';
 import { Launcher } from './launcher/launcher.ts';
@@ -136,7 +136,7 @@ function checkSystem(): void {
 function joinOptionsOf(options: RunOptions): AnyJoinOptions {
   const { name, tls, backups, logger } = options;
   const dataDir = options.dataDir ?? join(`${targetOf(resolve(options.file))}.kontiki`, 'node');
-  const fixed = { isolated: false, handleSignals: false, machine: sqliteDatabase() };
+  const fixed = { isolated: false, handleSignals: false, machine: oneWriterDatabase() };
   return { ...fixed, name, dataDir, tls, logger, ...(backups && { backups }) } as AnyJoinOptions;
 }
 

@@ -7,7 +7,10 @@ import { portOf } from '../../../src/library/node/runtime/application-port.ts';
 import { storedFile } from '../../../src/library/run/launcher/epoch.ts';
 import { Launcher } from '../../../src/library/run/launcher/launcher.ts';
 import { RunState } from '../../../src/library/run/state/run-state.ts';
-import { type SqliteDatabase, sqliteDatabase } from '../../../src/library/sqlite/index.ts';
+import {
+  oneWriterDatabase,
+  type SqliteDatabase,
+} from '../../../src/library/sqlite/machine/sqlite-database.ts';
 import type { Operation } from '../../../src/verify/check/history.ts';
 import type { CounterInput, CounterOutput } from '../../../src/verify/check/models.ts';
 import { VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
@@ -47,7 +50,7 @@ export class VirtualLaunchers implements World {
     const { clock } = this;
     const record = (text: string) => void this.log.push(`${Math.round(clock.now())} ${text}`);
     const logger = { info: record, warn: record, error: record };
-    const options = { machine: () => sqliteDatabase(), electionMs: 1000, heartbeatMs: 100, logger };
+    const options = { machine: oneWriterDatabase, electionMs: 1000, heartbeatMs: 100, logger };
     const schedule = (run: () => void) => void clock.after(dice.random() * 4, run);
     const surroundings = { ...systemSurroundings, clock, random: dice.random, schedule };
     this.cluster = new DevCluster(size, { ...options, compareMs: 600_000 }, surroundings);

@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { pause } from '../../../src/core/base/clock.ts';
 import { database } from '../../../src/library/sqlite/index.ts';
+import { oneWriterDatabase } from '../../../src/library/sqlite/machine/sqlite-database.ts';
 import { hasSqlite } from '../../support/requirements.ts';
 import { virtualCluster } from './virtual-cluster.ts';
 
@@ -38,3 +39,23 @@ test.skipIf(!hasSqlite())('a third node learns of a commit as soon as its propos
   });
   expect(await run(rows)).toEqual([{ n: 1 }]);
 });
+
+test.skipIf(!hasSqlite())(
+  'with one writer, a commit waits for the next append, and others can still write',
+  async () => {
+    const { clock, cluster, run } = await virtualCluster(MESSAGE_MS, oneWriterDatabase);
+    const leader = await run(cluster.leader());
+    const follower = cluster.nodes.find(node => node !== leader)!;
+    await run(database(leader).run('CREATE TABLE t (n)'));
+    await run(database(follower).run('INSERT INTO t VALUES (1)'));
+    const rows = () => follower.localRead(({ db }) => db.prepare('SELECT n FROM t').all());
+    const seen = async () => {
+      await database(leader).run('INSERT INTO t VALUES (2)');
+      await pause(clock, MESSAGE_MS + 1);
+      const early = rows();
+      await database(follower).run('INSERT INTO t SELECT sum(n) FROM t');
+      return [early, rows()];
+    };
+    expect(await run(seen())).toEqual([[{ n: 1 }], [{ n: 1 }, { n: 2 }, { n: 3 }]]);
+  },
+);

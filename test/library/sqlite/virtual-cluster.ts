@@ -7,14 +7,17 @@ import { sqliteDatabase } from '../../../src/library/sqlite/index.ts';
 import { seededRandom, VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
 import { openInVirtualThread, testMode } from '../../support/virtual-thread.ts';
 
-export async function virtualCluster(messageMs: number | (() => number)) {
+export async function virtualCluster(
+  messageMs: number | (() => number),
+  machine = () => sqliteDatabase(),
+) {
   const clock = new VirtualClock();
   const schedule = (run: () => void) =>
     messageMs === 0
       ? clock.endOfTurn(run)
       : void clock.after(typeof messageMs === 'number' ? messageMs : messageMs(), run);
   const options = {
-    machine: () => sqliteDatabase(),
+    machine,
     electionMs: 1000,
     heartbeatMs: 200,
     logger: { warn() {} },

@@ -29,6 +29,8 @@ export interface TransactionEngine<D extends Draft = Draft> {
   readonly paused: Promise<void> | null;
   /** Whether a flush of the machine would make a long transaction run again. */
   readonly hasLongDraft?: boolean;
+  /** One node makes nearly all transactions, so the others need not learn of each commit at once. */
+  readonly hasOneWriter?: boolean;
   /**
    * @param earlier Returns the finished transactions that are not committed yet. The draft sees their writes.
    * @param isLong The transaction has announced a hold, and is the only one of its batch.

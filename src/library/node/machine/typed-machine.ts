@@ -140,7 +140,10 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       opened && isDurable(user) ? new DurableBackend(user, this.tables, settings, opened) : null;
     this.user = user;
     this.runsAlone = this.backend === null ? undefined : ({ data }) => runsAlone(data);
-    this.isUrgent = this.backend === null ? undefined : ({ data }) => isUrgent(data);
+    this.isUrgent =
+      this.backend === null || this.backend.transactions?.engine.hasOneWriter
+        ? this.runsAlone
+        : ({ data }) => isUrgent(data);
     this.#skipped = new Set(settings.skipCommands);
     this.#result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
     this.hasher = new ResultHasher(this.#result === jsonCodec);

@@ -60,10 +60,12 @@ interface SqlWrites extends Writes {
 }
 
 export class SqlEngine implements TransactionEngine<SqlDraft> {
+  readonly hasOneWriter: boolean;
   readonly #database: () => OpenDatabase;
 
-  constructor(database: () => OpenDatabase) {
+  constructor(database: () => OpenDatabase, hasOneWriter = false) {
     this.#database = database;
+    this.hasOneWriter = hasOneWriter;
   }
 
   get paused(): Promise<void> | null {

@@ -39,6 +39,11 @@ export function sqliteDatabase(options: SqliteDatabaseOptions = {}): SqliteDatab
   return new Machine(importFrom === undefined ? undefined : pathOf('importFrom', importFrom));
 }
 
+/** @internal A sqliteDatabase() for a cluster in which one node makes nearly all transactions. */
+export function oneWriterDatabase(): SqliteDatabase {
+  return new Machine(undefined, true);
+}
+
 /** @internal `temporaryPath` gives the directory for a replay. Without one, the replay runs in memory. */
 export function sqliteReplay(temporaryPath: () => string | null = () => null): Replayable {
   return {
@@ -56,14 +61,15 @@ export function sqliteReplay(temporaryPath: () => string | null = () => null): R
 }
 
 class Machine extends BaseMachine<never> {
-  readonly [TRANSACTION_ENGINE] = new SqlEngine(() => this.database);
+  readonly [TRANSACTION_ENGINE]: SqlEngine;
   readonly [IMPORT_SOURCE]: ImportSource | undefined;
   readonly [REPLAYABLE] = sqliteReplay(() => this.database.storage.temporaryFile());
   protected readonly name = 'sqliteDatabase()';
   protected readonly rules = { hasDrafts: true, explain: () => null };
 
-  constructor(importFrom: string | undefined) {
+  constructor(importFrom: string | undefined, hasOneWriter?: boolean) {
     super();
+    this[TRANSACTION_ENGINE] = new SqlEngine(() => this.database, hasOneWriter);
     if (importFrom === undefined) return;
     this[IMPORT_SOURCE] = {
       name: importFrom,

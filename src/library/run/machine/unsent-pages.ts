@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { chunkPagesOf, type FileSize, type Page } from '../../sqlite/import-export/page-tables.ts';
 import type { Part } from '../state/page-writer.ts';
 
-const MEMORY_BYTES_MAX = 8 * 1024 * 1024;
+export const MEMORY_BYTES_MAX = 8 * 1024 * 1024;
 
 const read = promisify(fs.read);
 
@@ -34,7 +34,7 @@ export class UnsentPages {
   add(number: number, page: Uint8Array): void {
     this.#inMemory.set(number, page);
     this.#memoryBytes += page.length;
-    if (this.#memoryBytes > MEMORY_BYTES_MAX) this.#spill();
+    if (this.#memoryBytes > MEMORY_BYTES_MAX) this.spill();
   }
 
   /** Yields the pages within `size`. The last part has that size. */
@@ -62,7 +62,8 @@ export class UnsentPages {
     this.#file = null;
   }
 
-  #spill(): void {
+  /** Moves all pages to the file, after which the caller may reuse their buffers. */
+  spill(): void {
     if (this.#file === null) {
       this.#file = fs.openSync(this.#spillPath, 'w+', 0o600);
       // The system frees it when it is closed, also after a crash.

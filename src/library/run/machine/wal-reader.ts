@@ -12,7 +12,7 @@ import { Background } from '../../sqlite/storage/background.ts';
 import type { Changes, StoredFile } from '../launcher/site.ts';
 import type { Part } from '../state/page-writer.ts';
 import { differingParts, headerOf } from './file-pages.ts';
-import { UnsentPages } from './unsent-pages.ts';
+import { MEMORY_BYTES_MAX, UnsentPages } from './unsent-pages.ts';
 import { readPosition, type WalPosition } from './wal-index.ts';
 
 const ENDS = ['', '-wal', '-shm'];
@@ -198,9 +198,13 @@ export class WalReader implements Changes {
     const { salt, frames, pageSize, pageCount } = this.#checkedPosition();
     if (salt !== this.#salt) [this.#salt, this.#framesRead] = [salt, 0];
     const frameBytes = HEADER_BYTES.frame + pageSize;
+    // Many frames pass through one buffer, because they are read faster than V8 would free new ones.
+    const areMany = (frames - this.#framesRead) * pageSize > MEMORY_BYTES_MAX;
+    const shared = areMany ? Buffer.allocUnsafe((READ_BYTES / pageSize) * frameBytes) : null;
     while (this.#framesRead < frames) {
       const count = Math.min(READ_BYTES / pageSize, frames - this.#framesRead);
-      const bytes = Buffer.allocUnsafe(count * frameBytes);
+      const bytes =
+        shared?.subarray(0, count * frameBytes) ?? Buffer.allocUnsafe(count * frameBytes);
       const offset = HEADER_BYTES.wal + this.#framesRead * frameBytes;
       if (fs.readSync(this.#descriptors[1]!, bytes, 0, bytes.length, offset) < bytes.length)
         throw new Error(`${this.#settings.path}-wal is shorter than its index says`);
@@ -209,6 +213,7 @@ export class WalReader implements Changes {
           bytes.readUInt32BE(at),
           bytes.subarray(at + HEADER_BYTES.frame, at + frameBytes),
         );
+      if (areMany) this.#unsent.spill();
       this.#framesRead += count;
       this.#size = { pageSize, pageCount };
       if (this.#framesRead < frames) await nextTurn();

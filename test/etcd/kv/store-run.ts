@@ -57,6 +57,13 @@ function readInSlices(machine: KvMachine, request: TxnRequest, budget: number): 
 
 const EVERYTHING = { ...emptyRangeRequest(), key: fromLatin1('\0'), rangeEnd: fromLatin1('\0') };
 
+/** Reads in each way, between two slices of a command. None may see a part of that command. */
+function readAll(machine: KvMachine, txn: TxnRequest): unknown[] {
+  const range = decoded(machine.range(EVERYTHING));
+  deepEqual(decoded(streamed(machine, EVERYTHING)), range);
+  return [decoded(readInSlices(machine, txn, 5)), range];
+}
+
 /** Compares `other`, and two machines in memory, with the model. */
 export async function runStore(seed: number, operations: number, other: KvMachine): Promise<void> {
   const model = new Model();
@@ -73,12 +80,26 @@ export async function runStore(seed: number, operations: number, other: KvMachin
   });
   for (let index = 1; index <= operations; ) {
     const commands = Array.from({ length: 1 + random.below(5) }, () => random.command());
-    const expected = commands.map(command => model.apply(command));
-    const data = commands.map(command => ({ data: encoded(command) }));
+    const meanwhile = { txn: random.readOnlyTxn(), answers: [] as unknown[] };
+    const expected = commands.map(command => {
+      meanwhile.answers.push([
+        model.apply({ tag: 'txn', request: meanwhile.txn }),
+        model.range(EVERYTHING),
+      ]);
+      return model.apply(command);
+    });
+    const data = commands.map((command, index) => ({ index, data: encoded(command) }));
     index += commands.length;
     const where = `seed ${seed}, operation ${index}`;
     for (const machine of machines) {
-      const results = applyBatch(machine, { term: 1, index }, data);
+      let results = machine.apply(data);
+      for (; results === null; results = machine.resume())
+        deepEqual(
+          readAll(machine, meanwhile.txn),
+          meanwhile.answers[machine.unfinishedIndex!],
+          where,
+        );
+      machine.commit({ term: 1, index }, new Map());
       deepEqual(results.map(decoded), expected, where);
       const request = random.range();
       const read = decoded(machine.range(request));

@@ -1,8 +1,9 @@
 // The commands that a node's locks and elections propose, and when.
 
 import { expect, test } from 'vitest';
+import { onAbort } from '../../../src/core/base/abort.ts';
 import { pause } from '../../../src/core/base/clock.ts';
-import { isHeld } from '../../../src/shared/coordination/locks/lock.ts';
+import { isHeld, type Lock } from '../../../src/shared/coordination/locks/lock.ts';
 import { listLocks, userLockName } from '../../../src/shared/coordination/locks/lock-list.ts';
 import { LogCluster } from './log-cluster.ts';
 
@@ -293,3 +294,45 @@ test('work that fails campaigns again after a delay that doubles, until it has r
   await expect(cluster.now(node.locks.elect('a', work, {}))).rejects.toThrow('no luck');
   expect(cluster.lines[1]).toContain('has left the election "a"');
 });
+
+const ENDINGS = { returns: () => 'early', throws: () => Promise.reject(new Error('early')) };
+
+test.each(
+  (['returns', 'throws'] as const).flatMap(ending =>
+    [true, false].map(watchesSignal => ({ ending, watchesSignal })),
+  ),
+)(
+  'work that $ending after its leadership was lost runs again (watching its signal: $watchesSignal)',
+  async ({ ending, watchesSignal }) => {
+    const { clock, node } = start();
+    const tokens: number[] = [];
+    const work = async (held: Lock) => {
+      if (tokens.push(held.token) > 1) return 'whole';
+      node.setConnected(false);
+      if (watchesSignal) await new Promise(resolve => onAbort(held.signal, () => resolve(null)));
+      else await pause(clock, 2 * ttlMs);
+      node.setConnected(true);
+      return ENDINGS[ending]();
+    };
+    const ended = node.locks.elect('a', work, { ttlMs });
+    await clock.advance(5 * ttlMs);
+    expect(await ended).toBe('whole');
+    expect(tokens[1]).toBeGreaterThan(tokens[0]!);
+  },
+);
+
+test.each(['returns', 'throws'] as const)(
+  'work that %s after the candidate has withdrawn has no result, and frees the lock',
+  async ending => {
+    const { cluster, node } = start();
+    const abort = new AbortController();
+    const work = () => {
+      abort.abort();
+      return ENDINGS[ending]();
+    };
+    expect(await cluster.now(node.locks.elect('a', work, { signal: abort.signal }))).toBe(
+      undefined,
+    );
+    expect(cluster.history()).toEqual(['0 2 claim', '0 2 release']);
+  },
+);

@@ -190,6 +190,24 @@ describe('what Raft does is allowed', () => {
     expect(c.rules).toEqual([]);
   });
 
+  test('a late acknowledgement is ignored only if its sender was removed in this term', () => {
+    c.commit();
+    c.step(1, {}, [change(1, 2, config([1, 2]))]);
+    c.persist(1, [change(1, 2, config([1, 2]))]);
+    c.deliver(append([1, 3, 1], START, [entry(1, 1)]), { term: 1, last: entry(1, 1) });
+    c.persist(3, [entry(1, 1)]);
+    const removal = [change(1, 2, config([1, 2]))];
+    c.deliver(append([1, 2, 1], entry(1, 1), removal, 0, 1), { last: removal[0]! });
+    c.persist(2, removal);
+    c.deliver(ack([2, 1, 1], 2), { commitIndex: 2 });
+    c.step(1, {}, [change(1, 3, config([1, 2, 3]))]);
+    c.deliver(ack([3, 1, 1], 1));
+    c.model.send(append([1, 3, 1], START));
+    expect(c.rules).toEqual([]);
+    c.model.send(append([1, 2, 1], START));
+    expect(c.rules).toEqual(['AppendEntries']);
+  });
+
   test('a restart brings back what is durable, and perhaps some of what was under way', () => {
     c.lead();
     c.step(1, {}, [entry(1, 2)]);

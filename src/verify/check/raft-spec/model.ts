@@ -203,8 +203,10 @@ export class RaftModel {
         return this.#handleRequestVoteResponse(s, m);
       case 'append':
         return this.#handleAppendEntriesRequest(s, m, now);
-      case 'appendAccepted':
-        return this.#handleAppendEntriesResponse(s, s.match, m.from, m.match);
+      case 'appendAccepted': {
+        const known = s.removed.has(m.from) ? s.installed : s.match;
+        return this.#handleAppendEntriesResponse(s, known, m.from, m.match);
+      }
       case 'snapshotReply':
         if (m.next !== INSTALLED) return;
         return this.#handleAppendEntriesResponse(s, s.installed, m.from, m.lastIndex);
@@ -393,6 +395,7 @@ export class RaftModel {
     }
     s.role = 'leader';
     s.forgetMatches();
+    s.removed.clear();
   }
 
   /** Checks a leader's matchIndex for another server: it must not exceed what that server acknowledged. */
@@ -432,8 +435,11 @@ export class RaftModel {
       if (!meet)
         this.#forbid(s, rule, `${change} to one whose quorums may not intersect the old ones`);
     }
+    const { voters, outgoing, learners } = log.config;
     log.push(entry);
     if (entry.config === null) return;
+    for (const other of [...voters, ...outgoing, ...learners])
+      if (!isMember(log.config, other)) s.removed.add(other);
     s.forgetMatches(other => isMember(log.config, other));
   }
 

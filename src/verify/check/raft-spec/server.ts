@@ -46,8 +46,10 @@ export class Server {
   readonly promised = new Map<ServerId, number>();
   /** On a leader: each follower's matchIndex, from its AppendEntries replies. */
   readonly match: Matches = new Map();
-  /** The same from snapshot replies. Kept apart, because a late one may be ignored [ignore]. */
+  /** The same from replies that may be ignored as late: those to snapshots, and those of `removed` servers [ignore]. */
   readonly installed: Matches = new Map();
+  /** On a leader: the servers that it has removed in this term, whether or not it has added them again. */
+  readonly removed = new Set<ServerId>();
   /** The last index of the newest snapshot received. A complete file found at restart proves that commit [snapshot]. */
   offered = 0;
   /** The term in which the log was last matched against the leader's, and the index up to which it matched. */

@@ -72,6 +72,7 @@ const NUMBERED_SEEDS = [
   '--plan single-node --seeds 1-500',
   '--plan single-service --seeds 1-300',
   '--plan single-server --seeds 1-300',
+  '--plan reused-ids --seeds 1-1000',
   '--plan resize --seeds 1-300',
   '--plan declared --stack node --seeds 1-500',
   '--plan instances --seeds 1-2000',

@@ -6,6 +6,7 @@ import {
   drawPlan,
   FAULT_CLASSES,
   INSTANCE_FAULT_CLASSES,
+  MEMBER_FAULT_CLASSES,
   NAMED_PLANS,
   NODE_FAULT_CLASSES,
   OPERATOR_FAULT_CLASSES,
@@ -84,6 +85,7 @@ function checkClasses(classes: readonly string[]): void {
   const known: readonly string[] = [
     ...FAULT_CLASSES,
     ...NODE_FAULT_CLASSES,
+    ...MEMBER_FAULT_CLASSES,
     ...PAST_FAULT_CLASSES,
     ...INSTANCE_FAULT_CLASSES,
     ...CLIENT_FAULT_CLASSES,

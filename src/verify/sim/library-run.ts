@@ -230,6 +230,7 @@ class Simulation {
       sent: message => {
         this.#traffic.sent(message);
         shadow.sent(message);
+        this.#faults.onSent(message);
       },
       happened: what => judge.happened(what),
       corruptionUnnoticed: message => {

@@ -136,7 +136,13 @@ export const PLATFORM_FAULT_CLASSES = [
 export const OPERATOR_FAULT_CLASSES = ['restoreOnPurpose'] as const;
 /** Adds clients to a run of instances. They start, exit, crash, pause and are cut off (instances/scripts.ts). */
 export const CLIENT_FAULT_CLASSES = ['clientChurn'] as const;
+/**
+ * With `reusedId` a follower is removed, emptied and added again under its id, while its earlier replies arrive late
+ * (faults/reused-ids.ts). No seed draws it. It needs the stack `core`, and a plan without `held` and `clog`.
+ */
+export const MEMBER_FAULT_CLASSES = ['reusedId'] as const;
 export type FaultClass =
+  | (typeof MEMBER_FAULT_CLASSES)[number]
   | (typeof PLATFORM_FAULT_CLASSES)[number]
   | 'restoreOnPurpose'
   | (typeof CLIENT_FAULT_CLASSES)[number]

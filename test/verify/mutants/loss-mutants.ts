@@ -38,6 +38,26 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     ),
     scene: ['test/core/paper/evidence.test.ts', 'deposed leader'],
   },
+  {
+    ...loss(
+      'late-ack-of-reused-id',
+      'tikv/raft-rs#571: a member that is added again is credited with an earlier acknowledgement',
+      'core/raft/replication.ts',
+      ' || (round !== 0 && round < progress.firstRound)',
+      '',
+    ),
+    plan: 'reused-ids',
+  },
+  {
+    ...loss(
+      'late-install-of-reused-id',
+      'a member that is added again is credited with a snapshot that it installed earlier',
+      'core/raft/snapshot.ts',
+      'if (m.round >= progress.firstRound) ',
+      '',
+    ),
+    plan: 'reused-ids',
+  },
   loss(
     'halt-not-obeyed',
     'the core stops and the node around it stays up, mute',

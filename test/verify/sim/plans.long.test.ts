@@ -16,6 +16,7 @@ const RUNS: [seeds: number, plan: string, stack: Stack][] = [
   [1, 'single-crash', 'core'],
   [3, 'yesterday', 'core'],
   [2, 'repair', 'kv'],
+  [3, 'reused-ids', 'core'],
   [1, 'resize', 'core'],
   [1, 'declared', 'node'],
   [1, 'production', 'core'],

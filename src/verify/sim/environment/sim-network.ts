@@ -206,6 +206,11 @@ export class SimNetwork {
     this.#dispatch(link, messages);
   }
 
+  /** Delivers a copy of a message that was sent earlier. */
+  repeat(message: Message): void {
+    this.#dispatch(this.#link(message.from, message.to), [message]);
+  }
+
   #dispatch(link: Link, messages: Message[]): void {
     link.inFlight += messages.length;
     if (link.clogged) {

@@ -1,6 +1,7 @@
 // Injects the scheduled faults, and records and counts each one that happened. A fault that would destroy the last good
 // copy of committed data is skipped.
 
+import type { Message } from '../../../core/raft/messages.ts';
 import type { TraceEvent } from '../../../core/raft/trace.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { Loss } from '../../../core/storage/memory/inode.ts';
@@ -16,6 +17,7 @@ import type { FaultClass, FaultRecord, Plan } from '../types.ts';
 import { DiskRollbacks } from './disk-rollbacks.ts';
 import { allPairs, drawPartition, NetworkFaults } from './network-faults.ts';
 import type { Operator } from './operator.ts';
+import { ReusedIds } from './reused-ids.ts';
 import type { ScheduledFault } from './schedule.ts';
 import { TargetedActions } from './targeted-actions.ts';
 import { type TargetedFault, TargetedFaults } from './targeted-faults.ts';
@@ -54,6 +56,7 @@ export class Faults {
   readonly #hasDelay: boolean;
   readonly #strikes: TargetedActions;
   readonly #rollbacks: DiskRollbacks;
+  readonly #reusedIds: ReusedIds;
   readonly #copies: Prng;
   readonly #targeted = new TargetedFaults((ambush, id) => this.#strike(ambush, id));
 
@@ -67,6 +70,7 @@ export class Faults {
     this.#electionUs = plan.tickMs * plan.electionTicks * 1000;
     this.#downUs = this.#electionUs * this.#restarts.logUniform(0.05, 8);
     this.#rollbacks = new DiskRollbacks({ ...parts, electionUs: this.#electionUs });
+    this.#reusedIds = new ReusedIds({ ...parts, wipe: member => this.#rollbacks.wipe(member) });
     this.#strikes = new TargetedActions({
       ...parts,
       links: this.#network,
@@ -98,6 +102,11 @@ export class Faults {
   onStep(event: TraceEvent): void {
     this.#targeted.onStep(event);
     if (event.input === 'snapshotChunk') this.#corruptSentSnapshot(event.node);
+  }
+
+  /** Called for every message that leaves a node. */
+  onSent(message: Message): void {
+    this.#reusedIds.sent(message);
   }
 
   /**
@@ -189,6 +198,8 @@ export class Faults {
         return this.#loseState(chance);
       case 'membership':
         return this.#parts.operator.changeMembership(chance);
+      case 'reusedId':
+        return this.#reusedIds.begin(chance);
       case 'transfer':
         return this.#transfer(chance);
       case 'campaign':

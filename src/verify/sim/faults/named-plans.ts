@@ -65,6 +65,24 @@ const REPAIR: Partial<Plan> = {
   ],
 };
 
+/** Members that return empty under their ids, mostly within one term. Short logs make them catch up from snapshots. */
+const REUSED_IDS: Partial<Plan> = {
+  nodes: 3,
+  durationMs: 15_000,
+  faultEveryMs: 1000,
+  operationsPerSecond: 8,
+  classes: [
+    'reusedId',
+    'reusedId',
+    'reusedId',
+    'reusedId',
+    'crash',
+    'reset',
+    'reorder',
+    'snapshot',
+  ],
+};
+
 /** Servers with automatic membership in a StatefulSet: about five changes of its size. */
 const RESIZE: Partial<Plan> = {
   nodes: 3,
@@ -88,6 +106,7 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
   instances: () => INSTANCES,
   clients: () => ({ ...INSTANCES, classes: [...INSTANCE_FAULT_CLASSES, ...CLIENT_FAULT_CLASSES] }),
   repair: () => REPAIR,
+  'reused-ids': () => REUSED_IDS,
   resize: () => RESIZE,
   stored: () => STORED,
   durable: () => ({ ...STORED, durableMachine: true, operationsPerSecond: 10 }),

@@ -73,14 +73,14 @@ export class Operator implements ProposalSink, ReadSink {
     if (changes === null) return null;
     const running = this.#parts.cluster.running();
     const asked = chance.chance(0.8) ? leader : chance.pick(running);
-    return this.#propose(asked, changes);
+    return this.propose(asked, changes);
   }
 
   /** A change at this node, leader or not. */
   changeAt(member: Member, chance: Prng): void {
     if (member.driver === null || this.ended) return;
     const changes = this.#draw(member, chance);
-    if (changes !== null) this.#propose(member, changes);
+    if (changes !== null) this.propose(member, changes);
   }
 
   transfer(chance: Prng): string | null {
@@ -174,7 +174,8 @@ export class Operator implements ProposalSink, ReadSink {
     return member.id;
   }
 
-  #propose(asked: Member, changes: readonly ConfigChange[]): string {
+  /** Requests the changes at this node, and returns their description. */
+  propose(asked: Member, changes: readonly ConfigChange[]): string {
     this.lastAskedAt = this.#parts.world.now;
     // A paused node takes the request when it goes on, unless that is too late.
     asked.incarnation!.process.enter(() => {
@@ -204,11 +205,11 @@ export class Operator implements ProposalSink, ReadSink {
     this.#switchOff(members);
     const dead = [...members].find(id => cluster.member(id)?.isUsable === false);
     if (dead !== undefined && (voters.length > 1 || learners.includes(dead))) {
-      this.#propose(leader, [{ kind: 'remove', node: dead }]);
+      this.propose(leader, [{ kind: 'remove', node: dead }]);
     } else if (learners.length > 0) {
-      this.#propose(leader, [{ kind: 'addVoter', node: learners[0]! }]);
+      this.propose(leader, [{ kind: 'addVoter', node: learners[0]! }]);
     } else if (voters.length < plan.nodes && cluster.members.length < MEMBERS_MAX) {
-      this.#propose(leader, [{ kind: 'addLearner', node: this.#fresh() }]);
+      this.propose(leader, [{ kind: 'addLearner', node: this.#fresh() }]);
     }
   }
 

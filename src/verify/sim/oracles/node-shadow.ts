@@ -173,6 +173,14 @@ export class NodeShadow {
     this.#shadow.spec.lost(this.id, null);
   }
 
+  /** The node was removed before its disk was emptied, so no leader may count on what it had. */
+  forgetLoss(): void {
+    this.lostUpTo = 0;
+    this.lostEarlierUpTo = 0;
+    this.beforeLoss = null;
+    this.forgetDamage();
+  }
+
   /** The damaged files have been set aside. */
   forgetDamage(): void {
     this.damaged = false;

@@ -6,10 +6,11 @@ import type { RangeRequest, RequestOp, TxnRequest } from '../../../src/etcd/api/
 import { emptyPutRequest, emptyRangeRequest } from '../../../src/etcd/api/kv-codec.ts';
 import type { RangeResult } from '../../../src/etcd/api/results.ts';
 import { MemoryBackend } from '../../../src/etcd/kv/backend/memory.ts';
+import { CommandTag } from '../../../src/etcd/kv/commands/command.ts';
 import { checkTxn, txnMessagesMax } from '../../../src/etcd/kv/commands/validate.ts';
 import type { Job } from '../../../src/etcd/kv/job.ts';
 import { KvMachine } from '../../../src/etcd/kv/kv-machine.ts';
-import { ResponseBudget } from '../../../src/etcd/kv/mvcc/response-budget.ts';
+import { ANSWER_TOO_LARGE, ResponseBudget } from '../../../src/etcd/kv/mvcc/response-budget.ts';
 import { WatchHub } from '../../../src/etcd/kv/watch/hub.ts';
 import {
   apply,
@@ -156,6 +157,32 @@ test('a range is charged exactly what it returns, and a budget below that is exc
       size + 200 * encodedKvs.length,
     ]);
     if (size > 0) expect(charged(new ResponseBudget(size - 1)).isExceeded).toBe(true);
+  }
+});
+
+test('a write keeps its answer exactly if the previous values and ranges in it fit the limit', () => {
+  const random = new Generator(2, new Model());
+  const sizeOf = (part: unknown): number =>
+    part instanceof Uint8Array
+      ? part.length
+      : Object.values(typeof part === 'object' ? (part ?? {}) : {}).reduce<number>(
+          (sum, inner) => sum + sizeOf(inner),
+          0,
+        );
+  const prefix = Array.from({ length: 12 }, () => encoded({ tag: 'put', request: random.put() }));
+  const answerOf = (command: Uint8Array, answerBytesMax: number, longKeysATurn: number) => {
+    const machine = new KvMachine(new MemoryBackend(), { answerBytesMax, longKeysATurn });
+    return apply(machine, ...prefix, command).at(-1);
+  };
+  for (let i = 0; i < 400; i++) {
+    const command = encoded(random.command());
+    const keysATurn = random.pick([1, 128]);
+    const answer = answerOf(command, Infinity, keysATurn);
+    const size = sizeOf(answer);
+    if (size === 0) continue;
+    expect(answerOf(command, size - 1, keysATurn)).toBe(ANSWER_TOO_LARGE);
+    // A sorted range may hold more for a while than it returns.
+    if (command[0] !== CommandTag.TXN) expect(answerOf(command, size, keysATurn)).toEqual(answer);
   }
 });
 

@@ -26,13 +26,14 @@ import { Dice } from '../../support/dice.ts';
 import { apply, install } from '../../support/kv-commands.ts';
 import { seedRange } from '../../support/proof.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
+import { StrictBackend } from './strict-backend.ts';
 
 const IDS = [1n, 2n, 3n, 4n, 2n ** 62n];
 /** Times are multiples of this, so that the clock often equals an expiry time. */
 const STEP_MS = 250;
 
 class Run {
-  #kv = new KvMachine(new MemoryBackend());
+  #kv = new KvMachine(new StrictBackend());
   readonly #dice: Dice;
   readonly #leases = new Map<bigint, Lease>();
   readonly #counts = { leasesGranted: 0, leasesRenewed: 0, leasesExpired: 0 };

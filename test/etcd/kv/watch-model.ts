@@ -1,5 +1,6 @@
 // The hub against the simplest thing that could be right: a list of all changes, filtered.
 
+import { deepEqual, ok } from 'node:assert/strict';
 import { expect } from 'vitest';
 import { MemoryBackend } from '../../../src/etcd/kv/backend/memory.ts';
 import { KvMachine } from '../../../src/etcd/kv/kv-machine.ts';
@@ -59,12 +60,20 @@ class Pair {
   readonly told: string[] = [];
   /** Everything up to here was told, by its own word. */
   reached: number;
+  isCancelled = false;
+  /** Whether the hub has announced the queued events, or the end. */
+  #isAnnounced = false;
+  /** Ends the sending of the last batch. */
+  sent = () => {};
 
   constructor(hub: WatchHub, options: ReturnType<typeof drawWatch>) {
     const wanted = watch(options.key, { ...options, key: bytes(options.key) });
     this.#options = { ...wanted, key: options.key, end: options.end };
     const rangeEnd = bytes(options.end);
-    this.watcher = hub.create({ ...wanted, rangeEnd }, () => {})!;
+    this.watcher = hub.create({ ...wanted, rangeEnd }, () => {
+      this.#isAnnounced = true;
+    })!;
+    this.#isAnnounced = this.watcher.state === 'ended';
     this.#first = wanted.startRevision || hub.revision + 1;
     this.reached = this.#first - 1;
   }
@@ -73,8 +82,17 @@ class Pair {
     const eventsMax = 1 + Math.floor(random() * 6);
     // A progress notification may be asked for at any time, also while events are queued.
     this.reached = Math.max(this.reached, hub.progress([this.watcher]) ?? 0);
-    const batch = hub.take(this.watcher, eventsMax, 1e6);
+    const bytesMax = random() < 0.3 ? 2000 : 1e6;
+    const batch = hub.take(this.watcher, eventsMax, bytesMax);
+    const hasEnded = this.watcher.state === 'ended';
+    if (this.isCancelled) return deepEqual([batch, hasEnded], [null, true]);
+    ok(this.#isAnnounced || (batch === null && !hasEnded), 'events and the end are announced');
+    if (this.watcher.isDrained && !hasEnded) this.#isAnnounced = false;
     if (batch === null) return;
+    const fits = batch.events.length <= eventsMax && batch.bytes <= bytesMax;
+    ok(fits || batch.shares.length === 1, 'only a single revision exceeds the limits of a batch');
+    this.sent();
+    this.sent = hub.keep(batch);
     this.told.push(...show(batch));
     expect(batch.revision).toBeGreaterThan(this.reached);
     this.reached = batch.revision;
@@ -126,13 +144,31 @@ export async function runWatches(
   const liveChangesMax = seed % 2 === 0 ? 3 : 1000;
   const deliveriesMax = [3, 20, 2000][Math.floor(seed / 3) % 3]!;
   const allBytesMax = [1, 5000, 1e9, 1e9][seed % 4]!;
+  let heldBytes = 0;
+  let isStepDue = false;
   const hub = new WatchHub(follower, {
+    held: change => {
+      heldBytes += change;
+    },
+    work: () => {
+      isStepDue = true;
+    },
     queueEventsMax,
     liveChangesMax,
     deliveriesMax,
     allBytesMax,
   });
   const pairs: Pair[] = [];
+  /** Steps only when the hub has asked for it, as a server does. */
+  const stepHub = (changesMax: number) => {
+    isStepDue &&= hub.step(changesMax);
+  };
+  /** Watchers catch up between the slices of a long command too. */
+  const applyInSlices = (commands: readonly Uint8Array[]) => {
+    let results = follower.apply(commands.map(data => ({ data })));
+    for (; results === null; results = follower.resume()) stepHub(20);
+    follower.commit(leader.applied, new Map());
+  };
   let batch: Uint8Array[] = [];
   for (let step = 0; step < 600; step++) {
     const what = random();
@@ -151,7 +187,7 @@ export async function runWatches(
       apply(leader, ...batch);
       // Now and then the follower hears nothing, and later gets the leader's state instead.
       const lags = follower.applied.index < leader.applied.index - Math.max(1, batch.length);
-      if (!lags && random() < 0.9) apply(follower, ...batch);
+      if (!lags && random() < 0.9) applyInSlices(batch);
       else if (random() < 0.4) await install(leader, follower);
       batch = [];
     } else if (what < 0.6 && pairs.length < 30) {
@@ -159,18 +195,22 @@ export async function runWatches(
       if (options.end === '' || options.end === '\0' || options.key < options.end) {
         pairs.push(new Pair(hub, options));
       }
-    } else if (what < 0.75) hub.step(1 + below(5));
+    } else if (what < 0.75) stepHub(1 + below(5));
     else if (what < 0.78) follower.sweep(below(20));
-    else if (pairs.length > 0) pairs[below(pairs.length)]!.take(hub, random);
+    else if (what < 0.79 && pairs.length > 0) {
+      const pair = pairs[below(pairs.length)]!;
+      hub.cancel(pair.watcher);
+      pair.isCancelled = true;
+    } else if (pairs.length > 0) pairs[below(pairs.length)]!.take(hub, random);
+    ok(heldBytes >= hub.queuedBytes, 'queued events count as held');
     if (step % 50 === 0) for (const p of pairs) p.check(list, follower.store.compactRevision);
   }
   apply(leader, ...batch);
   await install(leader, follower);
   const isOver = ({ watcher: { state, isDrained } }: Pair) =>
     (state === 'live' || state === 'ended') && isDrained;
-  let hasWork = true;
-  for (let round = 0; round < 20_000 && (hasWork || !pairs.every(isOver)); round++) {
-    hasWork = hub.step(10);
+  for (let round = 0; round < 20_000 && (isStepDue || !pairs.every(isOver)); round++) {
+    stepHub(10);
     for (const pair of pairs) pair.take(hub, random);
   }
   for (const pair of pairs) pair.take(hub, random);
@@ -181,7 +221,10 @@ export async function runWatches(
     if (state !== 'ended' && next <= hub.revision) expect(pair.reached).toBe(hub.revision);
   }
   expect(hub.revision).toBe(list.revision);
-  const ended = pairs.filter(({ watcher }) => watcher.state === 'ended').length;
+  for (const pair of pairs) pair.sent();
+  const open = pairs.filter(({ isCancelled }) => !isCancelled);
+  const ended = open.filter(({ watcher }) => watcher.state === 'ended').length;
+  expect([hub.size, hub.slow, hub.queuedBytes, heldBytes]).toEqual([open.length, ended, 0, 0]);
   const told = pairs.reduce((sum, pair) => sum + pair.told.length, 0);
-  return { live: pairs.length - ended, ended, told };
+  return { live: open.length - ended, ended, told };
 }

@@ -1,6 +1,7 @@
 // The checks before the log: etcd's refusals of requests that no state could make right.
 
 import { describe, expect, test } from 'vitest';
+import { Dice } from '../../../../test/support/dice.ts';
 import { etcdErrors } from '../../api/errors.ts';
 import type { Compare, RequestOp, TxnRequest } from '../../api/kv.ts';
 import { emptyPutRequest, emptyRangeRequest } from '../../api/kv-codec.ts';
@@ -138,5 +139,55 @@ describe('transactions', () => {
     expect(isReadOnlyTxn(txn([]))).toBe(true);
     expect(isReadOnlyTxn(txn([range('a')], [put('b')]))).toBe(false);
     expect(isReadOnlyTxn(txn([nested([range('a')])]))).toBe(false);
+  });
+});
+
+describe('random nested transactions', () => {
+  const dice = new Dice(1);
+  const drawOps = (depth: number, leaf: () => RequestOp): RequestOp[] =>
+    Array.from({ length: dice.between(0, 3) }, () =>
+      depth > 0 && dice.chance(0.4)
+        ? nested(drawOps(depth - 1, leaf), drawOps(depth - 1, leaf))
+        : leaf(),
+    );
+  const branchesOf = (op: RequestOp) =>
+    op?.kind === 'txn' ? [op.txn.success, op.txn.failure] : [];
+  /** Each sequence of operations that some outcome of the comparisons runs. */
+  const pathsOf = (ops: readonly RequestOp[]): RequestOp[][] =>
+    ops.reduce<RequestOp[][]>(
+      (paths, op) => {
+        const next = op?.kind === 'txn' ? branchesOf(op).flatMap(pathsOf) : [[op]];
+        return paths.flatMap(path => next.map(rest => [...path, ...rest]));
+      },
+      [[]],
+    );
+  const countOf = (op: RequestOp): number =>
+    branchesOf(op)
+      .flat()
+      .reduce((sum, inner) => sum + countOf(inner), 1);
+
+  test('are refused exactly if some outcome puts a key twice', () => {
+    for (let i = 0; i < 300; i++) {
+      const leaf = () => put(dice.pick([...'abcdefgh']));
+      const [success, failure] = [drawOps(2, leaf), drawOps(2, leaf)];
+      const repeats = pathsOf([nested(success, failure)]).some(
+        path => new Set(path.map(op => op?.kind === 'put' && op.put.key[0])).size < path.length,
+      );
+      expect(checkTxn(txn(success, failure), 128)).toBe(repeats ? etcdErrors.duplicateKey : null);
+    }
+  });
+
+  test('may have as many operations as the limit, in whichever branches', () => {
+    const opsMax = 5000;
+    const ranges = (length: number) => new Array<RequestOp>(length).fill(range('a'));
+    for (let i = 0; i < 10; i++) {
+      const tree = nested(
+        drawOps(3, () => range('a')),
+        drawOps(3, () => range('a')),
+      );
+      const withTotal = (total: number) =>
+        checkTxn(txn([tree, ...ranges(2000)], ranges(total - 2000 - countOf(tree))), opsMax);
+      expect([opsMax, opsMax + 1].map(withTotal)).toEqual([null, etcdErrors.tooManyOps]);
+    }
   });
 });

@@ -61,6 +61,15 @@ describe.each(HOSTS)('the %s LMDB', (_, create) => {
     expect(root.sizes().totalBytes).toBeGreaterThanOrEqual(sizes.totalBytes);
   });
 
+  test('an append is skipped without an error unless its key is the greatest', async () => {
+    const { table, list, read } = await filled();
+    for (const key of [5, 6, 8, 7, 8])
+      list.putWithChecksum(table.db.dbi, byte(key), byte(key), true);
+    await list.execute();
+    const records = [...table.getRange(read())].map(({ key, value }) => `${key}:${value.length}`);
+    expect(records).toEqual(['2:20000', '4:20000', '6:20000', '8:1']);
+  });
+
   test('a scan verifies checksums', async () => {
     const { table, list, read } = await filled();
     list.put(table.db.dbi, byte(5), new Uint8Array(8));

@@ -193,7 +193,8 @@ test('overwrites in an intact key index are not read back, and appended revision
   await backend.close();
   const calls = [checked.mock.calls.length, searched.mock.calls.length];
   vi.restoreAllMocks();
-  expect(calls).toEqual([2 * (KEYS.length + 1), 2 * 2]);
+  // The first put of each table also searches for the table's end.
+  expect(calls).toEqual([2 * (KEYS.length + 1), 2 * 2 + 2]);
 });
 
 // Each removal changes the keys that the next search compares, so a write can meet a key that no read meets.

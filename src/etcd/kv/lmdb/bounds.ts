@@ -83,6 +83,12 @@ export class Bounds {
     return this.cursor.skip(from, count) ? copyOf(this.#key()) : null;
   }
 
+  /** The greatest key, or null if the table is empty. */
+  lastKey(): Uint8Array | null {
+    const key = this.#keyBefore(null, false);
+    return key === null ? null : copyOf(key);
+  }
+
   /**
    * Moves to the place of `key` by a step from the record before it. A misled write may have stored the key twice, and
    * two searches for it need not end at the same copy.

@@ -117,8 +117,8 @@ export interface RecordCursor {
 /** The changes of one transaction, which may be gathered over many turns. */
 export interface WriteList {
   put(table: number, key: Uint8Array, value: Uint8Array): void;
-  /** Puts a value followed by the record's checksum. */
-  putWithChecksum(table: number, key: Uint8Array, value: Uint8Array): void;
+  /** Puts a value followed by the record's checksum. An append is skipped unless its key is the table's greatest. */
+  putWithChecksum(table: number, key: Uint8Array, value: Uint8Array, isAppend?: boolean): void;
   remove(table: number, key: Uint8Array): void;
   /** Resolves when the transaction is committed. The list is then empty and reusable. */
   execute(): Promise<void>;

@@ -9,6 +9,7 @@ import { BlobWriter, type Changes, ChangeWalk } from './blobs.ts';
 import type { Root, WritableTable, WriteList } from './host.ts';
 import { blobKey, POSITION_CHECKSUM_KEY, positionChecksum } from './journal.ts';
 import { ReadBack } from './read-back.ts';
+import { TableEnds } from './table-ends.ts';
 import type { LmdbView } from './view.ts';
 
 export const POSITION_KEY = new TextEncoder().encode('position');
@@ -41,6 +42,7 @@ export class LayerWriter {
   readonly #root: Root;
   readonly #handles: TableHandles;
   readonly #openView: () => LmdbView;
+  readonly #ends: TableEnds;
   readonly #live: WritableTable;
   #liveRecords: number;
   /** A layer that is being made ready while the one before it is written. */
@@ -63,6 +65,7 @@ export class LayerWriter {
     openView: () => LmdbView,
   ) {
     this.#openView = openView;
+    this.#ends = new TableEnds(openView);
     this.#clock = clock;
     this.#root = root;
     this.#live = parts.tables[Table.LIVE]!;
@@ -97,7 +100,6 @@ export class LayerWriter {
    */
   async writePart(changes: Overlay, before: LmdbView): Promise<void> {
     this.#hasParts = true;
-    const { tables } = this.#handles;
     const walk = new ChangeWalk(changes);
     const undo = new BlobWriter();
     await this.#transaction(list => {
@@ -106,10 +108,9 @@ export class LayerWriter {
         const blob = isEnded || undo.isFull ? undo.take() : null;
         if (blob !== null) this.#addBlob(list, blob);
         if (isEnded) return true;
-        const { table, key, value } = walk;
+        const { table, key } = walk;
         undo.add(table, key, before.stored(table, key) ?? null);
-        if (value === null) list.remove(tables[table]!, key);
-        else list.putWithChecksum(tables[table]!, key, value);
+        this.#addChange(list, walk);
       }
       return false;
     });
@@ -217,13 +218,16 @@ export class LayerWriter {
     let bytes = 0;
     for (let i = 0; i < TURN_CHANGES_MAX && bytes < TURN_BYTES_MAX; i++) {
       if (!walk.next()) return true;
-      const { table, key, value } = walk;
-      const number = this.#handles.tables[table]!;
-      if (value === null) list.remove(number, key);
-      else list.putWithChecksum(number, key, value);
-      bytes += key.length + (value?.length ?? 0);
+      this.#addChange(list, walk);
+      bytes += walk.key.length + (walk.value?.length ?? 0);
     }
     return false;
+  }
+
+  #addChange(list: WriteList, { table, key, value }: Changes): void {
+    const number = this.#handles.tables[table]!;
+    if (value === null) list.remove(number, key);
+    else list.putWithChecksum(number, key, value, this.#ends.notePut(table, key));
   }
 }
 

@@ -18,6 +18,8 @@ import { CHECKSUM_BYTES, checksumOf, writeChecksum } from '../checksum.ts';
 import type { WriteList } from '../host.ts';
 
 const PUT = 15;
+/** With LMDB's flag MDB_APPEND. */
+const APPEND = PUT | 0x2_0000;
 const REMOVE = 13;
 const NEXT_CHUNK = 3;
 const END = 0;
@@ -70,15 +72,15 @@ export class InstructionList implements WriteList {
 
   put(table: number, key: Uint8Array, value: Uint8Array): void {
     const isCopied = value.length <= COPIED_BYTES_MAX;
-    const at = this.#beginPut(table, key, value.length, isCopied);
+    const at = this.#beginPut(PUT, table, key, value.length, isCopied);
     this.#chunk.addresses[at >>> 3] = isCopied ? this.#copy(value) : this.#keep(value);
   }
 
-  putWithChecksum(table: number, key: Uint8Array, value: Uint8Array): void {
+  putWithChecksum(table: number, key: Uint8Array, value: Uint8Array, isAppend = false): void {
     const checksum = checksumOf(key, value);
     const size = value.length + CHECKSUM_BYTES;
     const isCopied = size <= COPIED_BYTES_MAX;
-    const at = this.#beginPut(table, key, size, isCopied);
+    const at = this.#beginPut(isAppend ? APPEND : PUT, table, key, size, isCopied);
     const { addresses, bytes } = this.#chunk;
     if (isCopied) {
       this.#valuesFrom -= CHECKSUM_BYTES;
@@ -114,9 +116,15 @@ export class InstructionList implements WriteList {
   }
 
   /** Returns where the address of the value goes. */
-  #beginPut(table: number, key: Uint8Array, size: number, isCopied: boolean): number {
+  #beginPut(
+    flags: number,
+    table: number,
+    key: Uint8Array,
+    size: number,
+    isCopied: boolean,
+  ): number {
     this.#reserve(key.length, isCopied ? size : 0);
-    const at = this.#writeKey(PUT, table, key);
+    const at = this.#writeKey(flags, table, key);
     this.#chunk.words[(at >>> 2) - 1] = size;
     this.#at = at + ADDRESS_BYTES;
     return at;

@@ -88,11 +88,16 @@ export class SimRoot implements Root {
 
   createWriteList(): WriteList {
     const writes: Write[] = [];
-    const add = (table: number, key: Uint8Array, value: Uint8Array | null): void =>
-      void writes.push({ table, key: copyOf(key), value });
+    const add = (
+      table: number,
+      key: Uint8Array,
+      value: Uint8Array | null,
+      isAppend = false,
+    ): void => void writes.push({ table, key: copyOf(key), value, isAppend });
     return {
       put: (table, key, value) => add(table, key, copyOf(value)),
-      putWithChecksum: (table, key, value) => add(table, key, withChecksum(key, value)),
+      putWithChecksum: (table, key, value, isAppend) =>
+        add(table, key, withChecksum(key, value), isAppend),
       remove: (table, key) => add(table, key, null),
       execute: () => this.#execute(writes.splice(0)),
     };

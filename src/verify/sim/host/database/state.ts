@@ -28,6 +28,7 @@ export interface Write {
   readonly key: Uint8Array;
   /** Null for a removal. */
   readonly value: Uint8Array | null;
+  readonly isAppend?: boolean;
 }
 
 /** Returns the index of `key`, or ~index of the first greater key. */
@@ -60,8 +61,10 @@ export function withWrites(state: State, writes: readonly Write[]): State {
 function changed(table: StoredTable, writes: readonly Write[]): StoredTable {
   const records = table.records.slice();
   let { bytes } = table;
-  for (const { key, value } of writes) {
-    const at = search(records, key);
+  for (const { key, value, isAppend } of writes) {
+    const last = records.at(-1);
+    if (isAppend && last !== undefined && compareBytes(key, last.key) <= 0) continue;
+    const at = isAppend ? ~records.length : search(records, key);
     const added = value === null ? [] : [{ key, value }];
     const removed = at < 0 ? records.splice(~at, 0, ...added) : records.splice(at, 1, ...added);
     bytes += bytesOf(added[0]) - bytesOf(removed[0]);

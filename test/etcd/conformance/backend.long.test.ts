@@ -194,6 +194,23 @@ describe.each(kinds)('a backend in %s', (_name, make) => {
     expect(contentOf(backend)).toEqual(['b=new', 'c=new', 'd=more']);
   });
 
+  test.each([
+    [1, 10],
+    [1, 100_000],
+    [3000, 10],
+  ])('a replacement copies a key of %i bytes and a value of %i', async (keyBytes, valueBytes) => {
+    const backend = open();
+    const replacement = await backend.replace();
+    const key = new Uint8Array(keyBytes);
+    const value = new Uint8Array(valueBytes);
+    for (const letter of bytes('acb'))
+      replacement.put(Table.LIVE, key.fill(letter), value.fill(letter));
+    await replacement.finish({ term: 1, index: 1 });
+    expect(contentOf(backend)).toEqual(
+      [...'abc'].map(letter => `${letter.repeat(keyBytes)}=${letter.repeat(valueBytes)}`),
+    );
+  });
+
   test('keys around and far above the length limit of LMDB keep their order', async () => {
     const backend = open();
     const random = prng(7);

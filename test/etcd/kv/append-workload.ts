@@ -10,6 +10,7 @@ import {
 import { EMPTY } from '../../../src/etcd/kv/bytes.ts';
 import type { LmdbBackend, LmdbOptions } from '../../../src/etcd/kv/lmdb/backend.ts';
 import { SHORT_KEY_BYTES_MAX } from '../../../src/etcd/kv/lmdb/keys.ts';
+import { readImage, writeImage } from '../../../src/etcd/kv/mvcc/snapshot-stream.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 
 /** Layers queue up, large groups are written in parts, and a defragmentation takes many steps. */
@@ -49,7 +50,7 @@ export function applyGroup(backend: Backend, seed: number, index: number): void 
   backend.commit({ term: 1, index });
 }
 
-/** Applies the next groups, among defragmentations and replacements. Resolves while writes are still in flight. */
+/** Applies the next groups, among defragmentations, replacements and restores. Resolves while writes are still in flight. */
 export async function runGroups(
   backend: LmdbBackend,
   clock: Clock,
@@ -62,6 +63,7 @@ export async function runGroups(
     applyGroup(backend, seed, index);
     if (random.chance(0.03)) void backend.defragment();
     if (random.chance(0.02)) await replaceWithItself(backend, index);
+    if (random.chance(0.02)) await restoreOwnImage(backend, index);
     if (random.chance(0.15)) await backend.flush();
     if (random.chance(0.5)) await new Promise<void>(resolve => clock.endOfTurn(resolve));
   }
@@ -84,4 +86,9 @@ async function replaceWithItself(backend: Backend, index: number): Promise<void>
     if (i % 50 === 0) await replacement.drain();
   }
   await replacement.finish({ term: 1, index });
+}
+
+function restoreOwnImage(backend: Backend, index: number): Promise<void> {
+  const at = { term: 1, index };
+  return readImage(backend, at, writeImage(backend.snapshot(), at), () => {});
 }

@@ -118,6 +118,7 @@ export interface Backend extends View {
 
 /** Replacement contents under construction. Exactly one of finish() and abandon() must be called. */
 export interface Replacement {
+  /** Copies `key` and `value`, so the caller may reuse their bytes. */
   put(table: Table, key: Uint8Array, value: Uint8Array): void;
   /** Gives the backend time to write; call it about once per megabyte. */
   drain(): Promise<void>;

@@ -1,6 +1,7 @@
 // The tables in memory: for the simulator, the browser and tests. Nothing is durable, and a restart
 // begins empty, so a node on this backend is rebuilt from its log and snapshot.
 
+import { RecordWriter } from '../bytes.ts';
 import {
   type Backend,
   type BackendSize,
@@ -85,10 +86,11 @@ export class MemoryBackend extends MemoryTables implements Backend {
 
   async replace(): Promise<Replacement> {
     const trees = emptyTrees();
+    const copies = new RecordWriter();
     let bytes = 0;
     return {
       put: (table, key, value) => {
-        trees[table]!.set(key, value);
+        trees[table]!.set(copies.copyOf(key), copies.copyOf(value));
         bytes += key.length + value.length + ENTRY_BYTES;
       },
       drain: async () => {},

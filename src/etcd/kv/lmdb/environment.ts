@@ -18,7 +18,7 @@ import {
   ZERO_POSITION,
 } from '../backend/backend.ts';
 import type { Overlay } from '../backend/overlay.ts';
-import { type Changes, ChangeWalk, type PhysicalChange, readBlob } from './blobs.ts';
+import { type Changes, type PhysicalChange, readBlob } from './blobs.ts';
 import { openFailure } from './failures.ts';
 import type { DatabaseHost, PlainTable, Root } from './host.ts';
 import { checkBlob, checkPosition, isBlobKey, POSITION_CHECKSUM_KEY } from './journal.ts';
@@ -133,9 +133,17 @@ export class LmdbEnvironment {
   }
 
   /** Writes changes into an environment that nobody uses yet: a crash may leave a part of them. */
-  fill(changes: Overlay | Changes, at: Position): Promise<void> {
-    const walk = 'next' in changes ? changes : new ChangeWalk(changes);
-    return this.#using(this.#writer.fill(walk, at));
+  fill(changes: Changes, at: Position): Promise<void> {
+    return this.#using(this.#writer.fill(changes, at));
+  }
+
+  /** Copies a change for the next writeStaged(). Like fill(), only for an environment that nobody uses yet. */
+  stage(change: PhysicalChange): void {
+    this.#writer.stage(change);
+  }
+
+  writeStaged(at: Position): Promise<void> {
+    return this.#using(this.#writer.writeStaged(at));
   }
 
   /** Makes the whole content durable, and the names of its files. */

@@ -5,7 +5,7 @@ import type { Clock } from '../../../core/base/clock.ts';
 import { type Position, Table } from '../backend/backend.ts';
 import type { Overlay } from '../backend/overlay.ts';
 import { EMPTY } from '../bytes.ts';
-import { BlobWriter, type Changes, ChangeWalk } from './blobs.ts';
+import { BlobWriter, type Changes, ChangeWalk, type PhysicalChange } from './blobs.ts';
 import type { Root, WritableTable, WriteList } from './host.ts';
 import { blobKey, POSITION_CHECKSUM_KEY, positionChecksum } from './journal.ts';
 import { ReadBack } from './read-back.ts';
@@ -49,6 +49,7 @@ export class LayerWriter {
   #next: ReadyLayer | null = null;
   #isEncoding = false;
   #spareList: WriteList | null = null;
+  #staged: WriteList | null = null;
   /** Whether a group of changes is partly on disk. */
   #hasParts = false;
   /** The keys of the blobs in the journal. */
@@ -121,6 +122,19 @@ export class LayerWriter {
   async fill(changes: Changes, at: Position): Promise<void> {
     await this.#writeTables(changes);
     await this.#inOneTurn(list => this.#addPosition(list, at));
+  }
+
+  stage(change: PhysicalChange): void {
+    this.#staged ??= this.#takeList();
+    this.#addChange(this.#staged, change);
+  }
+
+  /** Writes the staged changes and the position as one transaction. One call at a time. */
+  async writeStaged(at: Position): Promise<void> {
+    const list = this.#staged ?? this.#takeList();
+    this.#staged = null;
+    this.#addPosition(list, at);
+    await this.#execute(list);
   }
 
   #encodeLayer(changes: Overlay, at: Position): ReadyLayer {
@@ -224,7 +238,7 @@ export class LayerWriter {
     return false;
   }
 
-  #addChange(list: WriteList, { table, key, value }: Changes): void {
+  #addChange(list: WriteList, { table, key, value }: Readonly<PhysicalChange>): void {
     const number = this.#handles.tables[table]!;
     if (value === null) list.remove(number, key);
     else list.putWithChecksum(number, key, value, this.#ends.notePut(table, key));

@@ -1,9 +1,9 @@
 // A new content of the store, built in an environment of its own beside the one in use.
 
-import type { Position, Replacement, Table } from '../backend/backend.ts';
-import { Overlay } from '../backend/overlay.ts';
+import { type Position, type Replacement, type Table, ZERO_POSITION } from '../backend/backend.ts';
 import type { LmdbEnvironment } from './environment.ts';
 import { writeFailure } from './failures.ts';
+import { physicalKey, physicalValue } from './keys.ts';
 
 interface ReplacementOwner {
   finish(switched: () => void): Promise<void>;
@@ -13,7 +13,6 @@ interface ReplacementOwner {
 export class LmdbReplacement implements Replacement {
   readonly #building: LmdbEnvironment;
   readonly #owner: ReplacementOwner;
-  #changes = new Overlay();
 
   constructor(building: LmdbEnvironment, owner: ReplacementOwner) {
     this.#building = building;
@@ -21,15 +20,15 @@ export class LmdbReplacement implements Replacement {
   }
 
   put(table: Table, key: Uint8Array, value: Uint8Array): void {
-    this.#changes.put(table, key, value, true);
+    this.#building.stage({ table, key: physicalKey(key), value: physicalValue(key, value) });
   }
 
   async drain(): Promise<void> {
-    await this.#write({ term: 0, index: 0 });
+    await this.#written(this.#building.writeStaged(ZERO_POSITION));
   }
 
   async finish(at: Position, switched: () => void = () => {}): Promise<void> {
-    await this.#write(at);
+    await this.#written(this.#building.writeStaged(at));
     await this.#written(this.#building.sync());
     await this.#building.release();
     await this.#owner.finish(switched);
@@ -38,12 +37,6 @@ export class LmdbReplacement implements Replacement {
   async abandon(): Promise<void> {
     await this.#building.release();
     this.#owner.abandon();
-  }
-
-  async #write(at: Position): Promise<void> {
-    const changes = this.#changes;
-    this.#changes = new Overlay();
-    await this.#written(this.#building.fill(changes, at));
   }
 
   /** Classifies a write error. A snapshot from another member may not fit in the remaining disk space. */

@@ -2,12 +2,14 @@
 // append starts a new page instead, but LMDB skips it without an error unless its key is the greatest of the table.
 
 import { compareBytes, EMPTY } from '../bytes.ts';
+import { Scratch } from './scratch.ts';
 import type { LmdbView } from './view.ts';
 
 export class TableEnds {
   readonly #openView: () => LmdbView;
   /** By table: no key in the file, or on its way there, is greater. A removal leaves the bound as it is. */
   readonly #bounds: (Uint8Array | undefined)[] = [];
+  readonly #copies: (Scratch | undefined)[] = [];
 
   constructor(openView: () => LmdbView) {
     this.#openView = openView;
@@ -15,12 +17,13 @@ export class TableEnds {
 
   /**
    * Records a put, and returns whether it may be an append. Must be called for every put, in the order in which LMDB gets
-   * them. Keeps the physical `key`.
+   * them. `key` is a physical key.
    */
   notePut(table: number, key: Uint8Array): boolean {
     this.#bounds[table] ??= this.#lastKeyInFile(table);
     if (compareBytes(key, this.#bounds[table]) <= 0) return false;
-    this.#bounds[table] = key;
+    this.#copies[table] ??= new Scratch();
+    this.#bounds[table] = this.#copies[table].copyOf(key);
     return true;
   }
 

@@ -15,14 +15,13 @@ import {
   TABLE_COUNT,
   type Table,
 } from '../backend/backend.ts';
-import { EMPTY, RecordWriter, successor } from '../bytes.ts';
+import { EMPTY, successor } from '../bytes.ts';
 import { hashBytes } from './hash.ts';
 
 const MAGIC = [0x4b, 0x54, 0x4b, 0x56];
 const VERSION = 1;
 const END = 0xff;
 const CHUNK_BYTES = 64 * 1024;
-const HEADER_BYTES_MAX = 24;
 /** Far above any request; a length beyond it is damage, and must not make us buffer for ever. */
 const ENTRY_BYTES_MAX = 1024 ** 3;
 /** The bytes that a restore buffers before it lets the backend write. */
@@ -38,41 +37,16 @@ export async function* writeImage(
   snapshot: Snapshot,
   at: Position,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const chunks = new ChunkWriter();
-  const head = new RecordWriter();
-  let entries = 0;
-  let hash = 0;
   try {
-    head.begin(HEADER_BYTES_MAX);
-    for (const byte of [...MAGIC, VERSION]) head.byte(byte);
-    head.varint(at.term);
-    head.varint(at.index);
-    chunks.write(head.end());
+    const image = new ImageWriter(at);
     for (let table = 0; table < TABLE_COUNT; table++) {
-      let next: Uint8Array | null = EMPTY;
-      while (next !== null) {
-        // The cursor is closed before each pause: it must not outlive the snapshot.
-        const cursor = snapshot.scan(table as Table, next, null);
-        next = null;
-        while (cursor.next()) {
-          writeEntry(chunks, head, table, cursor.key, cursor.value);
-          hash = hashEntry(hash, cursor.key, cursor.value);
-          entries++;
-          if (!chunks.isReady) continue;
-          next = successor(cursor.key);
-          break;
-        }
-        cursor.close();
-        yield* chunks.take();
+      for (let next: Uint8Array | null = EMPTY; next !== null; ) {
+        next = image.fillChunk(snapshot, table as Table, next);
+        yield* image.takeChunks();
       }
     }
-    head.begin(HEADER_BYTES_MAX);
-    head.byte(END);
-    head.varint(entries);
-    head.ordered(hash >>> 0, 4);
-    chunks.write(head.end());
-    chunks.finish();
-    yield* chunks.take();
+    image.end();
+    yield* image.takeChunks();
   } finally {
     snapshot.release();
   }
@@ -108,63 +82,83 @@ export async function readImage(
   }
 }
 
-function writeEntry(
-  chunks: ChunkWriter,
-  head: RecordWriter,
-  table: number,
-  key: Uint8Array,
-  value: Uint8Array,
-): void {
-  head.begin(HEADER_BYTES_MAX);
-  head.byte(table);
-  head.varint(key.length);
-  chunks.write(head.end());
-  chunks.write(key);
-  head.begin(HEADER_BYTES_MAX);
-  head.varint(value.length);
-  chunks.write(head.end());
-  chunks.write(value);
-}
-
 function hashEntry(hash: number, key: Uint8Array, value: Uint8Array): number {
   return hashBytes(value, hashBytes(key, hash));
 }
 
-/** Cuts what is written into chunks of equal size. */
-class ChunkWriter {
+/** Encodes an image into chunks of equal size. */
+class ImageWriter {
   #ready: Uint8Array[] = [];
   #chunk = new Uint8Array(CHUNK_BYTES);
   #used = 0;
+  #entries = 0;
+  #hash = 0;
 
-  get isReady(): boolean {
-    return this.#ready.length > 0;
+  constructor({ term, index }: Position) {
+    for (const byte of [...MAGIC, VERSION]) this.#byte(byte);
+    this.#varint(term);
+    this.#varint(index);
   }
 
-  write(bytes: Uint8Array): void {
-    let at = 0;
-    while (at < bytes.length) {
-      const part = bytes.subarray(at, at + CHUNK_BYTES - this.#used);
-      this.#chunk.set(part, this.#used);
-      this.#used += part.length;
-      at += part.length;
-      if (this.#used === CHUNK_BYTES) this.finish();
+  /** Adds entries until a chunk is full. Returns the key at which to continue, or null at the end of the table. */
+  fillChunk(snapshot: Snapshot, table: Table, from: Uint8Array): Uint8Array | null {
+    const cursor = snapshot.peekScan(table, from, null);
+    try {
+      while (cursor.next()) {
+        const { key, value } = cursor;
+        this.#byte(table);
+        this.#block(key);
+        this.#block(value);
+        this.#hash = hashEntry(this.#hash, key, value);
+        this.#entries++;
+        if (this.#ready.length > 0) return successor(key);
+      }
+      return null;
+    } finally {
+      cursor.close();
     }
   }
 
-  finish(): void {
+  end(): void {
+    this.#byte(END);
+    this.#varint(this.#entries);
+    for (const shift of [24, 16, 8, 0]) this.#byte(this.#hash >>> shift);
     if (this.#used > 0) this.#ready.push(this.#chunk.subarray(0, this.#used));
+  }
+
+  takeChunks(): Uint8Array[] {
+    return this.#ready.splice(0);
+  }
+
+  #byte(value: number): void {
+    this.#chunk[this.#used] = value;
+    this.#advance(1);
+  }
+
+  #varint(value: number): void {
+    let rest = value;
+    for (; rest >= 0x80; rest = Math.floor(rest / 128)) this.#byte((rest % 128) | 0x80);
+    this.#byte(rest);
+  }
+
+  #block(bytes: Uint8Array): void {
+    this.#varint(bytes.length);
+    for (let at = 0; at < bytes.length; ) {
+      const count = Math.min(bytes.length - at, CHUNK_BYTES - this.#used);
+      this.#chunk.set(count === bytes.length ? bytes : bytes.subarray(at, at + count), this.#used);
+      this.#advance(count);
+      at += count;
+    }
+  }
+
+  #advance(count: number): void {
+    this.#used += count;
+    if (this.#used < CHUNK_BYTES) return;
+    this.#ready.push(this.#chunk);
     this.#chunk = new Uint8Array(CHUNK_BYTES);
     this.#used = 0;
   }
-
-  take(): Uint8Array[] {
-    const ready = this.#ready;
-    this.#ready = [];
-    return ready;
-  }
 }
-
-const copies = new RecordWriter();
 
 type PutEntry = (table: Table, key: Uint8Array, value: Uint8Array) => void;
 
@@ -172,7 +166,8 @@ type PutEntry = (table: Table, key: Uint8Array, value: Uint8Array) => void;
 class ImageParser {
   readonly #expected: Position;
   readonly #put: PutEntry;
-  /** The received bytes. Those from #at on are not parsed yet. */
+  #buffer: Uint8Array = EMPTY;
+  /** The received bytes at the start of #buffer. Those from #at on are not parsed yet. */
   #bytes: Uint8Array = EMPTY;
   #at = 0;
   #isHeaderRead = false;
@@ -187,14 +182,17 @@ class ImageParser {
 
   push(chunk: Uint8Array): void {
     const rest = this.#bytes.length - this.#at;
-    const joined = new Uint8Array(rest + chunk.length);
-    joined.set(this.#bytes.subarray(this.#at));
-    joined.set(chunk, rest);
-    this.#bytes = joined;
+    const length = rest + chunk.length;
+    if (length > this.#buffer.length) {
+      this.#buffer = new Uint8Array(length + (length >>> 1));
+      this.#buffer.set(this.#bytes.subarray(this.#at));
+    } else if (this.#at > 0) this.#buffer.copyWithin(0, this.#at, this.#bytes.length);
+    this.#buffer.set(chunk, rest);
+    this.#bytes = this.#buffer.subarray(0, length);
     this.#at = 0;
     if (!this.#isHeaderRead) this.#isHeaderRead = this.#readHeader();
     if (this.#isHeaderRead) while (!this.#isEnded && this.#readEntry());
-    if (joined.length - this.#at > ENTRY_BYTES_MAX) throw new ImageError('an entry is too long');
+    if (length - this.#at > ENTRY_BYTES_MAX) throw new ImageError('an entry is too long');
   }
 
   finish(): void {
@@ -231,8 +229,7 @@ class ImageParser {
     const key = scan.block();
     const value = scan.block();
     if (scan.isShort) return false;
-    // The chunk may be reused or be much larger than what stays of it.
-    this.#put(table as Table, copies.copyOf(key), copies.copyOf(value));
+    this.#put(table as Table, key, value);
     this.#hash = hashEntry(this.#hash, key, value);
     this.#entries++;
     this.#at = scan.at;

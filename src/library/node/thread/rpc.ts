@@ -46,7 +46,8 @@ interface PackedError {
 export class RpcChannel<RemoteCalls> {
   readonly #post: (messages: readonly unknown[]) => void;
   readonly #endOfTurn: (run: () => void) => void;
-  readonly #waiters = new Map<number, Waiter>();
+  #waiters = new Map<number, Waiter>();
+  #answersSinceRenewal = 0;
   #handlers: readonly object[] = [];
   #outbox: Message[] = [];
   #lastCallId = 0;
@@ -141,6 +142,16 @@ export class RpcChannel<RemoteCalls> {
     this.#waiters.delete(number);
     if (isError) waiter?.reject(unpacked(value));
     else waiter?.resolve(unpacked(value) as never);
+    if (++this.#answersSinceRenewal > this.#waiters.size) this.#renewWaiters();
+  }
+
+  /**
+   * Keeps the map in V8's young generation. An old map rehashes into old tables, and each discarded table keeps its calls,
+   * with their arguments and results, alive until a full collection.
+   */
+  #renewWaiters(): void {
+    this.#waiters = new Map(this.#waiters);
+    this.#answersSinceRenewal = 0;
   }
 
   #enqueue(message: Message): void {

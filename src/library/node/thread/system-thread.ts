@@ -27,6 +27,8 @@ import { sharedClocks, type ThreadData, type ThreadOptions } from './system-thre
 
 /** The timeout for the worker's first message, which it sends as soon as it is loaded. Generous for busy machines. */
 const FIRST_MESSAGE_MS = 30_000;
+/** V8 would let the worker's young generation grow to 128 MB, although few of its objects live longer than a turn. */
+const YOUNG_MB = 6;
 const OUTSIDE_MODEL =
   "the node's thread runs outside Node's permission model, which would disable its fsync. It runs none of the service's code.";
 
@@ -73,6 +75,7 @@ class ReplicaWorker implements ReplicaThread {
     this.#worker = new Worker(file, {
       workerData: data,
       transferList: [port2],
+      resourceLimits: { maxYoungGenerationSizeMb: YOUNG_MB },
       ...workerOptions(file, options),
     });
     // The port is read only after a question, and must not keep the process alive.

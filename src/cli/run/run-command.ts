@@ -94,6 +94,6 @@ export const replaceCommand = buildCommand<ConsoleFlags, [string], CliContext>({
   docs: {
     brief: 'Replace the database of an application under kontiki run',
     fullDescription:
-      'Stops the application, saves a backup, commits the file as one batch, and starts the application on the node\nthat --url names. Needs the KONTIKI_SQL_TOKEN of that node.',
+      'Saves a backup, stops the application, commits the file as one batch, and starts the application on the node\nthat --url names. Needs the KONTIKI_SQL_TOKEN of that node.',
   },
 });

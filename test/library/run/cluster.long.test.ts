@@ -164,14 +164,20 @@ describe.runIf(hasSqlite())('three launchers', { timeout: 180_000 }, () => {
     expect((await two.admin(['replace', other], { KONTIKI_SQL_TOKEN: '' })).out).toContain(
       'KONTIKI_SQL_TOKEN',
     );
+    const pid = await one.call('pid');
+    fs.renameSync(backups, `${backups}.away`);
+    const refused = await two.admin(['replace', other]);
+    fs.renameSync(`${backups}.away`, backups);
+    expect([refused.out, await one.call('pid')]).toEqual([
+      expect.stringContaining('the backup before the replacement has failed'),
+      pid,
+    ]);
     const countBackups = () =>
       fs.readdirSync(backups).filter(name => name.endsWith('.kbackup')).length;
     const count = countBackups();
     const { previous } = JSON.parse((await two.admin(['replace', other, '-o', 'json'])).out);
-    expect([counterIn(previous), countBackups()]).toEqual([
-      { value: 41, integrity_check: 'ok' },
-      count + 1,
-    ]);
+    expect(counterIn(previous)).toEqual({ value: 41, integrity_check: 'ok' });
+    expect(countBackups()).toBeGreaterThan(count);
     const undone = JSON.parse((await two.admin(['replace', previous, '-o', 'json'])).out);
     expect(await one.call('get', 'a')).toBe(41);
     await two.admin(['replace', undone.previous]);

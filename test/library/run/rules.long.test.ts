@@ -338,26 +338,19 @@ describe.runIf(hasSqlite())("the user's file", () => {
     ]);
   });
 
-  test('a replacement stops the application, makes a backup, and commits the file', async () => {
+  test('a replacement stops the application, keeps the database, and commits the file', async () => {
     await using world = await serving();
     const [first, standby] = [world.active!, world.standbys[0]!];
     const image = [41, 1, 2, 3, 4, 5];
     standby.disk.moved.set('new.db', image);
     world.images.add(image.join());
-    const failing = launcherOf(standby).replace('new.db', () =>
-      Promise.reject(new Error('no bucket')),
-    );
-    await expect(world.run(failing)).rejects.toThrow('no bucket');
+    await expect(world.run(launcherOf(standby).replace('missing.db'))).rejects.toThrow();
     expect(await counterOf(world)).toBe(1);
-    const seen: unknown[] = [];
-    const backUp = async () =>
-      void seen.push(
-        applicationOf(first).isRunning,
-        applicationOf(standby).isRunning,
-        world.storedAt(standby)[0],
-      );
-    await world.run(launcherOf(standby).replace('new.db', backUp));
-    expect([seen, standby.disk.moved.get('replaced')![0]]).toEqual([[false, false, 1], 1]);
+    await world.run(launcherOf(standby).replace('new.db'));
+    expect([applicationOf(first).isRunning, standby.disk.moved.get('replaced')![0]]).toEqual([
+      false,
+      1,
+    ]);
     expect(await counterOf(world)).toBe(41);
   });
 });

@@ -95,10 +95,13 @@ async function replace(
   } catch (error) {
     throw new ApiError('BAD_REQUEST', `Nothing has changed: ${messageOf(error)}.`);
   }
-  const backUp = async (): Promise<void> => {
-    if (backups !== undefined) await node.inspector.saveBackup(new AbortController().signal);
-  };
-  return launcher.replace(source, backUp).then(
+  // The application still serves, so a location that hangs causes no outage. Its later writes go to the log's segments.
+  if (backups !== undefined)
+    await node.inspector.saveBackup(new AbortController().signal).catch(error => {
+      const why = `the backup before the replacement has failed: ${messageOf(error)}`;
+      throw new ApiError('CONFLICT', `Nothing has changed: ${why}.`);
+    });
+  return launcher.replace(source).then(
     previous => ({ previous }),
     error => {
       const isUnknown = error instanceof MayHaveCommitted;

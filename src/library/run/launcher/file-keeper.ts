@@ -19,10 +19,8 @@ interface KeeperParts {
 }
 
 /** An operator's request to replace the database. */
-export interface Replacement {
+interface Replacement {
   readonly source: string;
-  /** Runs when the application has stopped. The database is not replaced if it rejects. */
-  backUp(): Promise<void>;
   /** @param kept The path of a file with the previous database, if there was one. */
   resolve(kept: string | null): void;
   reject(error: unknown): void;
@@ -127,7 +125,6 @@ export class FileKeeper {
     if (replacement === null) return;
     this.replacement = null;
     try {
-      await replacement.backUp();
       replacement.resolve(await this.#replaceWith(replacement.source, writer));
       this.#parts.log('warn', `the database was replaced with ${replacement.source}`);
     } catch (error) {

@@ -21,7 +21,7 @@ import {
 import { RunState, UnusableState } from '../state/run-state.ts';
 import { ElectionChores } from './election-chores.ts';
 import { ELECTION, Epoch, type EpochParts, type Outcome } from './epoch.ts';
-import { FileKeeper, type Replacement } from './file-keeper.ts';
+import { FileKeeper } from './file-keeper.ts';
 import { ownProblems, statusOf } from './launcher-status.ts';
 import type { Route, Router } from './route.ts';
 
@@ -112,7 +112,7 @@ export class Launcher implements Router {
   }
 
   /** Stops the application, and commits the file at `source` as one batch. Resolves to the path of the previous database. */
-  async replace(source: string, backUp: Replacement['backUp']): Promise<string | null> {
+  async replace(source: string): Promise<string | null> {
     const { node, state } = this.#parts;
     const keeper = this.#keeper;
     const { signal } = this.#stopped;
@@ -120,7 +120,7 @@ export class Launcher implements Router {
     if (!this.#isRegistered || !mayRun(this.#facts()))
       throw new Error('the cluster has not started yet. `kontiki status` says what it waits for');
     const done = new Promise<string | null>((resolve, reject) => {
-      keeper.replacement = { source, backUp, resolve, reject };
+      keeper.replacement = { source, resolve, reject };
     });
     this.#retryAt = 0;
     const asked = state.change(replacing(node.id, true), signal).then(() => this.#epoch?.stop());

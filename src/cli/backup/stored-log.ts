@@ -7,6 +7,7 @@ import { StoredLog } from '../../library/node/backups/log/stored-log.ts';
 import { parseTime, targetName } from '../../library/node/backups/log/target.ts';
 import { NO_LIMIT_MS, TimeLimit } from '../../library/node/backups/time-limit.ts';
 import { exportDatabase } from '../../library/sqlite/import-export/export-database.ts';
+import { POINTER_TABLE } from '../../library/sqlite/import-export/page-tables.ts';
 import { sqliteReplay } from '../../library/sqlite/machine/sqlite-database.ts';
 import type { CliContext, CliProcess } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
@@ -20,6 +21,8 @@ import { withStore } from './open-store.ts';
 const SCHEMA = 'kontiki.backup-log/1';
 const MATCHES_MAX = 1000;
 const SQL_CHARS_MAX = 200;
+const ONLY_PAGES =
+  "The backups of `kontiki run` have pages, not the application's statements, so --find can't search them. Export a time with `kontiki backup export`, and query that file.";
 
 export interface LogFlags {
   readonly output?: OutputFormat;
@@ -100,6 +103,7 @@ async function search(
     const dates = datesAfter(range);
     for await (const statements of statementsIn(range, stored, sqliteReplay().unpack)) {
       for (const one of statements) {
+        if (one.sql.startsWith(`UPDATE ${POINTER_TABLE} `)) throw usageError(ONLY_PAGES);
         // A statement with a wrong date may have run at any later time.
         const isEarlier = dates.add(one.time) && one.time < since;
         if (isEarlier || !searchable(one.sql).includes(wanted)) continue;

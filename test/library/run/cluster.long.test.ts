@@ -202,7 +202,14 @@ describe.runIf(hasSqlite())('three launchers', { timeout: 180_000 }, () => {
       await cluster.stopAll();
       return value;
     };
+    expect((await kontiki(['backup', 'log', backups, '--find', 'counters'])).out).toContain(
+      "have pages, not the application's statements",
+    );
     expect(await restore({})).toBe(71);
+    // The location now has two clusters, and the first one ran at that time.
+    expect((await kontiki(['backup', 'export', backups, before, `${exported}.2`])).out).toContain(
+      `as in ${ranges[0].cluster}@${before}`,
+    );
     expect(await restore({ KONTIKI_RESTORE_FROM: `${ranges[0].cluster}@${before}` })).toBe(41);
   });
 });

@@ -77,13 +77,14 @@ function conflicts(a: Range, b: Range): boolean {
 export async function targetIn(stored: StoredLog, name: string, text: string): Promise<Target> {
   const point = parseTarget(`0@${text}`);
   if (point === null) return checkTarget(name, text);
-  const clusters = new Set((await stored.backups()).map(({ cluster }) => cluster));
-  clusters.delete(UNKNOWN_CLUSTER);
+  const backups = (await stored.backups()).filter(one => one.cluster !== UNKNOWN_CLUSTER);
+  const clusters = new Set(backups.map(({ cluster }) => cluster));
   const [cluster, ...more] = clusters;
   if (cluster === undefined) throw invalid('the location has no backups.');
   if (more.length === 0) return { ...point, cluster };
+  const running = backups.findLast(one => one[point.by] <= point.value)?.cluster ?? cluster;
   throw invalid(
-    `the location has backups of the clusters ${[...clusters].join(', ')}. Name one, as in ${more.at(-1)}@${text}.`,
+    `the location has backups of the clusters ${[...clusters].join(', ')}. Name one, as in ${running}@${text}.`,
   );
 }
 

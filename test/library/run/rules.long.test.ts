@@ -269,6 +269,25 @@ describe.runIf(hasSqlite())('the succession', () => {
     expect((await world.serving(3000)).release).toBe('v1');
   });
 
+  test.each(['a crash', 'a partition'])(
+    'rule 13: the last release takes over again after %s, unless it was rolled back',
+    async fault => {
+      await using world = await serving();
+      const updated = world.standbys[0]!;
+      await world.deploy(updated, 'v2');
+      await world.until(() => world.active === updated);
+      if (fault === 'a crash') await world.kill(updated);
+      else world.isolate(updated, true);
+      await world.until(() => world.active?.release === 'v1');
+      world.heal();
+      if (fault === 'a crash') await world.start(updated);
+      await world.until(() => world.active === updated, 10_000);
+      await world.deploy(updated, 'v1');
+      await world.clock.advance(10_000);
+      expect(world.starts.map(({ release }) => release)).toEqual(['v1', 'v2', 'v1', 'v2', 'v1']);
+    },
+  );
+
   test('a new release that crashes soon after each start gives way, and stops the rollout', async () => {
     await using world = await serving();
     const machine = world.standbys[0]!;

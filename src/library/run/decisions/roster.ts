@@ -35,6 +35,8 @@ export interface Serving {
 export interface Roster {
   /** The release that has served last. */
   readonly release: string | null;
+  /** The release to which a launcher has changed last, which is the aim of a rollout or a rollback. */
+  readonly deployed?: string;
   /** It counts only while its epoch holds the election. */
   readonly serving: Serving | null;
   readonly failure: FailedStart | null;
@@ -65,7 +67,9 @@ export function registered(id: NodeId, release: string, members: readonly NodeId
     });
     const own: Launcher = { release, proven: isProven ? release : (known?.proven ?? null) };
     const serving = roster.serving?.node === id ? null : roster.serving;
-    return { ...roster, serving, launchers: { ...Object.fromEntries(others), [id]: own } };
+    const launchers = { ...Object.fromEntries(others), [id]: own };
+    const isDeploy = known !== undefined && known.release !== release;
+    return { ...roster, serving, launchers, ...(isDeploy && { deployed: release }) };
   };
 }
 

@@ -39,11 +39,14 @@ export function firstData({ launchers }: Roster, members: readonly NodeId[]): Fi
   return hash === undefined ? { kind: 'empty' } : { kind: 'file', hash, holders };
 }
 
-/** Rule 13: the release differs from both the serving one and the launcher's own previous one. */
-export function hasNewRelease({ release, launchers }: Roster, id: NodeId): boolean {
+/**
+ * Rule 13: the release differs from the serving one, and has not served yet or was deployed last. In the second case it
+ * may have migrated the database, and an earlier release has only stood in for it.
+ */
+export function hasNewRelease({ release, deployed, launchers }: Roster, id: NodeId): boolean {
   const own = launchers[id];
   if (own === undefined || own.hasFailed || release === null) return false;
-  return own.release !== release && own.release !== own.proven;
+  return own.release !== release && (own.release !== own.proven || own.release === deployed);
 }
 
 /** Rule 13: a launcher is ready once its release has served on some node. */

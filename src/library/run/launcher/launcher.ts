@@ -258,6 +258,8 @@ export class Launcher implements Router {
     if (!this.#refresh() || this.#stopped.signal.aborted) return;
     const facts = this.#facts();
     if (!campaigns(facts) || !keepsElection(facts)) return;
+    // A takeover that fails is not repeated, because each attempt stops the application that works.
+    this.#isOnTrial ||= hasNewRelease(facts.roster, facts.self);
     this.#epoch = new Epoch(this.#parts, lock);
     const outcome = await this.#epoch.run();
     this.#isComplete = outcome.isComplete;

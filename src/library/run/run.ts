@@ -80,7 +80,12 @@ export async function runApplication(options: RunOptions): Promise<void> {
     const env = childVariables(process.env);
     const start = () => LocalApplication.start({ ...options, ready, env, file, otherState, log });
     const newKey = () => randomBytes(16).toString('hex');
-    const settings = { ...options, host: advertised, newKey };
+    const settings = {
+      ...options,
+      hasBackups: options.backups !== undefined,
+      host: advertised,
+      newKey,
+    };
     const launcher = new Launcher({ node, site: { file, start }, settings });
     portOf(node).application = launcher;
     proxy.routeBy(launcher);

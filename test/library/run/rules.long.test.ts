@@ -301,6 +301,23 @@ describe.runIf(hasSqlite())('the succession', () => {
   });
 });
 
+test.runIf(hasSqlite())(
+  'every node reports a member that alone lacks the backup location',
+  async () => {
+    await using world = await started(3, ({ machines }) => {
+      for (const machine of machines) machine.hasBackups = machine.id !== 2;
+    });
+    const details = () =>
+      world.machines.flatMap(one => launcherOf(one).problems.map(({ detail }) => detail));
+    await world.serving();
+    expect(details()).toEqual(Array(3).fill(expect.stringContaining('while node 2 is active')));
+    expect(healthOf(world, world.machines[0]!).verdict).toBe('degraded');
+    await world.deploy(Object.assign(world.machines[1]!, { hasBackups: true }), 'v1');
+    await world.clock.advance(5000);
+    expect(details()).toEqual([]);
+  },
+);
+
 describe.runIf(hasSqlite())("the user's file", () => {
   const waitOf = (machine: Machine) => launcherOf(machine).status.waitsFor;
 

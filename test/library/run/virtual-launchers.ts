@@ -26,6 +26,7 @@ export interface Machine {
   /** Null while the launcher's process does not run. */
   process: { readonly launcher: Launcher; readonly site: ModelSite } | null;
   release: string;
+  hasBackups?: boolean;
 }
 
 class QuickClock extends VirtualClock {
@@ -92,11 +93,19 @@ export class VirtualLaunchers implements World {
   }
 
   async start(machine: Machine, release = machine.release): Promise<void> {
-    const { id, disk } = machine;
+    const { id, disk, hasBackups = false } = machine;
     const node = await this.run(this.cluster.restart(id));
     const site = new ModelSite(disk, this, id, release);
     const newKey = () => `${this.dice.random()}`;
-    const settings = { release, host: '', port: id, startMs: START_MS, stopMs: STOP_MS, newKey };
+    const settings = {
+      release,
+      hasBackups,
+      host: '',
+      port: id,
+      startMs: START_MS,
+      stopMs: STOP_MS,
+      newKey,
+    };
     const launcher = new Launcher({ node, site, settings });
     portOf(node).application = launcher;
     Object.assign(machine, { release, process: { launcher, site } });

@@ -13,6 +13,7 @@ export type Offer =
 
 export interface Launcher {
   readonly release: string;
+  readonly hasBackups: boolean;
   /** Its last release that has served on some node. Null if that is unknown. */
   readonly proven: string | null;
   /** Its release has failed since the launcher started. */
@@ -56,7 +57,11 @@ export const EMPTY_ROSTER: Roster = {
 };
 
 /** A launcher has started. All offers end, because their launchers may have stopped, and the files changed since. */
-export function registered(id: NodeId, release: string, members: readonly NodeId[]): RosterChange {
+export function registered(
+  id: NodeId,
+  { release, hasBackups }: Pick<Launcher, 'release' | 'hasBackups'>,
+  members: readonly NodeId[],
+): RosterChange {
   return roster => {
     const known = roster.launchers[id];
     // A new member has no previous release. It may be behind a rollout, so it must not take over.
@@ -65,7 +70,8 @@ export function registered(id: NodeId, release: string, members: readonly NodeId
       const other = roster.launchers[member];
       return other === undefined ? [] : [[member, { ...other, offer: undefined }] as const];
     });
-    const own: Launcher = { release, proven: isProven ? release : (known?.proven ?? null) };
+    const proven = isProven ? release : (known?.proven ?? null);
+    const own: Launcher = { release, hasBackups, proven };
     const serving = roster.serving?.node === id ? null : roster.serving;
     const launchers = { ...Object.fromEntries(others), [id]: own };
     const isDeploy = known !== undefined && known.release !== release;

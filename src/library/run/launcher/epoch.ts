@@ -19,6 +19,7 @@ export const ELECTION = 'application';
 
 export interface LauncherSettings {
   readonly release: string;
+  readonly hasBackups: boolean;
   /** The address at which the other launchers reach this one's proxy. */
   readonly host: string;
   readonly port: number;

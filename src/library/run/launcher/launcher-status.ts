@@ -4,7 +4,6 @@ import type { LocalProblem } from '../../../core/base/member-status.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import type { ApplicationStatus } from '../../../shared/health/report.ts';
-import type { Launcher } from '../decisions/roster.ts';
 import { firstData, type SuccessionFacts } from '../decisions/succession.ts';
 import type { DatabaseFile } from './site.ts';
 
@@ -37,9 +36,23 @@ function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: Databa
   return `The cluster has no data, but the folder ${folder} of ${names} is from a cluster that had some. Give the nodes their data directories or their backups (--backup). To begin again, move that folder away on each of them, leave at most one file at ${path}, and restart them.`;
 }
 
-export function ownProblems(own: Launcher | undefined, file: DatabaseFile): LocalProblem[] {
+export function problemsOf(
+  facts: SuccessionFacts,
+  nameOf: NameOf,
+  file: DatabaseFile,
+): LocalProblem[] {
+  const { launchers } = facts.roster;
+  const own = launchers[facts.self];
   const found = file.foundFiles();
+  // Only the leader makes backups, and the leadership follows the application.
+  const lacking = facts.members.filter(id => launchers[id]?.hasBackups === false);
   return [
+    ...localProblem(
+      'BACKUP_FAILING',
+      lacking.length > 0 &&
+        facts.members.some(id => launchers[id]?.hasBackups) &&
+        `nothing is backed up while ${lacking.map(nameOf).join(' or ')} is active. Give all nodes the same KONTIKI_BACKUP`,
+    ),
     ...localProblem(
       'RELEASE_FAILED',
       own?.hasFailed && `Its release is ${JSON.stringify(own.release)}.`,

@@ -22,7 +22,7 @@ import { RunState, UnusableState } from '../state/run-state.ts';
 import { ElectionChores } from './election-chores.ts';
 import { ELECTION, Epoch, type EpochParts, type Outcome } from './epoch.ts';
 import { FileKeeper } from './file-keeper.ts';
-import { ownProblems, statusOf } from './launcher-status.ts';
+import { problemsOf, statusOf } from './launcher-status.ts';
 import type { Route, Router } from './route.ts';
 
 export type LauncherParts = Pick<EpochParts, 'node' | 'site' | 'settings'>;
@@ -108,7 +108,7 @@ export class Launcher implements Router {
 
   get problems(): LocalProblem[] {
     const { node, site } = this.#parts;
-    return ownProblems(this.#roster.launchers[node.id], site.file);
+    return problemsOf(this.#facts(), portOf(node).nameOf, site.file);
   }
 
   /** Stops the application, and commits the file at `source` as one batch. Resolves to the path of the previous database. */
@@ -159,7 +159,7 @@ export class Launcher implements Router {
     try {
       await node.ready;
       const members = () => node.members.list().map(({ id }) => id);
-      await state.open(roster => registered(node.id, settings.release, members())(roster), signal);
+      await state.open(roster => registered(node.id, settings, members())(roster), signal);
       this.#isOnTrial = hasNewRelease(state.roster, node.id);
       this.#chores.begin();
       this.#isRegistered = true;

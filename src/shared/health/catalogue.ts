@@ -530,7 +530,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     only: 'library',
     severity: 'warning',
     meaning:
-      "The node has found a database at the path of --file that is not the cluster's, and has moved it.",
+      "The node has found a database at the path of --file that is not the cluster's, or that another process still used, and has moved it.",
     advice:
       'If that file has the data that you want, load it with `kontiki replace`. Then delete it, or move it elsewhere.',
   },

@@ -342,19 +342,23 @@ describe.runIf(hasSqlite()).concurrent('kontiki run', { timeout: 120_000 }, () =
     ]);
   });
 
-  test('a process outside the command that keeps the file open is named, and a left file is not taken from it', async () => {
+  test('a process outside the command that keeps the file open fails to write the earlier copy, and a left file is not taken from it', async () => {
     await using cluster = await lone();
     await cluster.startAll();
     const { member } = cluster;
     const open = () => {
       const db = new (sqlite().DatabaseSync)(member.file);
       db.exec('SELECT * FROM counters');
-      return { [Symbol.dispose]: () => db.close() };
+      return { db, [Symbol.dispose]: () => db.close() };
     };
     {
-      using _ = open();
+      using command = open();
       process.kill(await member.call('pid'), 'SIGKILL');
       await member.logs(`process ${process.pid} still has the earlier`);
+      expect(() => command.db.exec("INSERT INTO counters VALUES ('b', 1)")).toThrow('locked');
+      expect((await member.report())!.problems).toContainEqual(
+        expect.objectContaining({ name: 'FILE_SET_ASIDE' }),
+      );
     }
     await member.call('add', 'a');
     await member.stop();

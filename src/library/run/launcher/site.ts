@@ -27,7 +27,7 @@ export interface DatabaseFile {
   hash(): Promise<string>;
   /** The paths of the files that were set aside, and are still there. */
   foundFiles(): string[];
-  /** Moves the file into the launcher's folder, and returns its new path. `last` replaces the previous copy. */
+  /** Moves the file into the launcher's folder, and returns its new path. `last` replaces the previous copy, unless the file is still in use. */
   move(as: 'last' | 'original' | 'found'): string;
   /** Rule 17: puts a folder at the path. `cluster` is 0 while the cluster has no data. */
   block(cluster: number): void;

@@ -20,6 +20,7 @@ import { shareWithWriters } from './file-access.ts';
 import { differingParts, headerAt, headerOf, notSqliteError } from './file-pages.ts';
 import { PathRecord } from './path-record.ts';
 import { userOf } from './process-list.ts';
+import { refuseWrites } from './stale-copy.ts';
 
 /** The files that hold a database's contents. */
 const DATA_ENDS = ['', '-wal', '-journal'];
@@ -82,7 +83,11 @@ export class LocalFile implements DatabaseFile {
     return names.filter(name => /^found-.*\.db$/.test(name)).map(name => join(this.folder, name));
   }
 
-  move(as: 'last' | 'original' | 'found'): string {
+  move(wanted: 'last' | 'original' | 'found'): string {
+    // The application's own processes have ended, so this is one that an operator has started.
+    const user = userOf(this.path);
+    // Its last commits may be in no batch, so the next epoch must not delete this copy.
+    const as = user !== undefined && wanted === 'last' ? 'found' : wanted;
     const suffix = { last: '', original: `-${this.#hashed.hash.slice(0, 12)}`, found: `-${now()}` };
     const target = join(this.folder, `${as}${suffix[as]}.db`);
     // An older WAL must not be applied to the new file.
@@ -98,8 +103,7 @@ export class LocalFile implements DatabaseFile {
     }
     syncDirectory(this.folder);
     this.#record.write({ cluster: this.#record.recorded.cluster });
-    // The application's own processes have ended, so the others are those that an operator has started.
-    setImmediate(() => this.#warnOfUser(target));
+    if (user !== undefined) this.#lockOut(user, target);
     return target;
   }
 
@@ -196,12 +200,11 @@ export class LocalFile implements DatabaseFile {
     return join(this.folder, 'partial.db');
   }
 
-  #warnOfUser(moved: string): void {
-    const pid = userOf(moved);
-    if (pid === undefined) return;
+  #lockOut(pid: number, moved: string): void {
+    void refuseWrites(moved);
     this.#log(
       'error',
-      `process ${pid} still has the earlier ${this.path} open, and what it writes from now on is lost. Stop it. A worker that keeps running belongs in the command of kontiki run`,
+      `process ${pid} still has the earlier ${this.path} open, which is now ${moved}. Its last writes may be only there, and later ones fail with "database is locked". Stop it. A worker that keeps running belongs in the command of kontiki run`,
     );
   }
 

@@ -10,6 +10,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Gate } from '../../../src/library/run/launcher/gate.ts';
 import { OpenRequests } from '../../../src/library/run/launcher/open-requests.ts';
 import type { Route } from '../../../src/library/run/launcher/route.ts';
+import { FORWARDED } from '../../../src/library/run/proxy/headers.ts';
 import { type HoldLimits, ProxyServer } from '../../../src/library/run/proxy/proxy.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { hasSqlite } from '../../support/requirements.ts';
@@ -380,6 +381,20 @@ describe.runIf(hasSqlite())('the proxy', () => {
     await pause(QUIET_MS);
     await active.proxy.close(50);
     expect((await held).status).toBe(503);
+  });
+
+  test('rule 12: a request that is forwarded just as the active node stops goes to the successor', async () => {
+    const { active, standby, local } = await setUp();
+    await send(standby.port);
+    active.router.route = null;
+    const closed = active.proxy.close(60_000);
+    // A connection that the stop closes under a request would be a 502, so the port must still answer.
+    expect((await send(active.port, { headers: { [FORWARDED]: 'key' } })).status).toBe(503);
+    const late = send(standby.port);
+    expect(await isPending(late)).toBe(true);
+    standby.router.route = local;
+    expect((await late).body).toBe('ok');
+    await closed;
   });
 
   test('gives up a request at a frozen launcher once its epoch has ended', async () => {

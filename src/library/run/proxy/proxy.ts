@@ -4,7 +4,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { waitAtMost } from '../../../core/base/clock.ts';
+import { pause, waitAtMost } from '../../../core/base/clock.ts';
 import { systemClock } from '../../../core/base/system-clock.ts';
 import { http } from '../../../core/base/system-http.ts';
 import { OpenRequests } from '../launcher/open-requests.ts';
@@ -21,6 +21,8 @@ const LAUNCHER_IDLE_MS = 5000;
 const CLIENT_IDLE_MS = 620_000;
 /** After its epoch, a launcher's last answers have this long to arrive. It may be frozen, and never close its connections. */
 const LAST_ANSWERS_MS = 2000;
+/** The other launchers learn of an epoch's end a little later. They can repeat a refused request, but not one whose connection broke. */
+const LATE_FORWARDS_MS = 1000;
 /** The time in which the refusals of a stopping node leave the process. */
 const FLUSH_MS = 100;
 
@@ -41,6 +43,8 @@ export class ProxyServer {
   #router: Router | null = null;
   #epoch = { token: 0, since: 0 };
   #isStopping = false;
+  /** The last time at which another launcher may have taken this one for active. */
+  #targetedAt = Number.NEGATIVE_INFINITY;
   readonly #idle = setInterval(() => this.#router ?? this.#tick(), 1000).unref();
 
   constructor(limits = HOLD) {
@@ -78,9 +82,12 @@ export class ProxyServer {
   /** Waits for the open requests. After `limitMs`, those that are still held get 503, and the others are cut. */
   async close(limitMs: number): Promise<void> {
     this.beginStop();
+    const until = performance.now() + limitMs;
+    while (performance.now() < Math.min(until, this.#targetedAt + LATE_FORWARDS_MS))
+      await pause(systemClock, FLUSH_MS);
     // It also closes the idle connections.
     this.#server.close();
-    await waitAtMost(systemClock, limitMs, this.#open.finished());
+    await waitAtMost(systemClock, Math.max(0, until - performance.now()), this.#open.finished());
     this.#open.cut('all');
     await waitAtMost(systemClock, FLUSH_MS, this.#open.finished());
     this.#server.closeAllConnections();
@@ -129,6 +136,7 @@ export class ProxyServer {
     }
     this.#open.all.add(exchange);
     const route = this.#router?.route ?? null;
+    if (exchange.key !== undefined) this.#targetedAt = performance.now();
     // A forwarded request is never held or forwarded again, and a client that forges the header gets only a refusal.
     if (exchange.key !== undefined && !(route?.gate && route.key === exchange.key))
       exchange.refuse();
@@ -149,6 +157,7 @@ export class ProxyServer {
   #tick(): void {
     const now = performance.now();
     const route = this.#router?.route ?? null;
+    if (route?.gate !== undefined) this.#targetedAt = now;
     for (const exchange of this.#open.all) exchange.endIfAbandoned();
     for (const exchange of [...this.#held]) {
       const isLate = now - exchange.arrivedAt >= this.#limits.ms;

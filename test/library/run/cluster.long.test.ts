@@ -50,7 +50,7 @@ describe.runIf(hasSqlite())('three launchers', { timeout: 180_000 }, () => {
       while (!isDone) {
         const member = [...inService][client % inService.size]!;
         calls += 1;
-        await member.call('slow', '20').catch(error => failures.push(error));
+        await member.call('slow', '20').catch(error => failures.push(`${error}\n${cluster.logs}`));
       }
     });
     const MIGRATION = 'CREATE TABLE IF NOT EXISTS added AS SELECT randomblob(3000000)';
@@ -166,7 +166,9 @@ describe.runIf(hasSqlite())('three launchers', { timeout: 180_000 }, () => {
     );
     const pid = await one.call('pid');
     fs.renameSync(backups, `${backups}.away`);
+    fs.writeFileSync(backups, '');
     const refused = await two.admin(['replace', other]);
+    fs.rmSync(backups);
     fs.renameSync(`${backups}.away`, backups);
     expect([refused.out, await one.call('pid')]).toEqual([
       expect.stringContaining('the backup before the replacement has failed'),

@@ -1,5 +1,6 @@
 // The rules of docs/internals/run.md that the launcher decides, in virtual time. command.long.test.ts has the others.
 
+import { hostname } from 'node:os';
 import { describe, expect, test } from 'vitest';
 import type { LocalRoute } from '../../../src/library/run/launcher/route.ts';
 import { Deposed, PageWriter, type Part } from '../../../src/library/run/state/page-writer.ts';
@@ -310,7 +311,8 @@ test.runIf(hasSqlite())(
     const details = () =>
       world.machines.flatMap(one => launcherOf(one).problems.map(({ detail }) => detail));
     await world.serving();
-    expect(details()).toEqual(Array(3).fill(expect.stringContaining('while node 2 is active')));
+    const naming = (name: string) => expect.stringContaining(`while ${name} is active`);
+    expect(details()).toEqual(['node 2', hostname(), 'node 2'].map(naming));
     expect(healthOf(world, world.machines[0]!).verdict).toBe('degraded');
     await world.deploy(Object.assign(world.machines[1]!, { hasBackups: true }), 'v1');
     await world.clock.advance(5000);

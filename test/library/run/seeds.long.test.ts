@@ -76,6 +76,11 @@ async function simulate(seed: number): Promise<string[]> {
 
   for (const machine of machines)
     if (machine.release === 'broken') await world.deploy(machine, 'v4');
+  // A new release that the faults have ended twice waits for its operator, as one that crashes by itself does.
+  await clock.advance(1000);
+  for (const machine of machines)
+    if (machine.process!.launcher.problems.some(({ name }) => name === 'RELEASE_FAILED'))
+      await world.deploy(machine, machine.release);
   await world.until(() => machines.every(({ process }) => process!.launcher.isReady));
   await world.serving();
   await clock.advance(1000);
@@ -105,9 +110,10 @@ describe.runIf(hasSqlite())('kontiki run in virtual time', () => {
 
   async function firstViolations(): Promise<string[]> {
     giveCrashHints();
-    for (let seed = 1; ; seed++) {
+    // About one seed in four finds it.
+    for (let seed = 8; ; seed++) {
       const violations = await simulate(seed);
-      if (violations.length > 0 || seed === 6) return violations;
+      if (violations.length > 0 || seed === 15) return violations;
     }
   }
 

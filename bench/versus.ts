@@ -7,26 +7,14 @@
 // Any other peer is the path of a program that takes etcd's flags, or of the dist/cli/main.js of another Kontiki.
 // Each further --peer adds a table; the plot shows the first.
 
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { fetchNode } from '../test/support/fetch-tools.mjs';
-import { newestEtcd } from '../test/support/newest-etcd.ts';
-import { ProcessCluster } from '../test/support/processes.ts';
-import { Contender } from './versus/contender.ts';
-import { builtByGo } from './versus/go.ts';
+import { Contender, loadProgram } from './versus/contender.ts';
+import { type Peer, peerOf, startCluster } from './versus/peer.ts';
 import { plotOf } from './versus/plot.ts';
 import { ROWS } from './versus/rows.ts';
 import { type Figures, pairedRounds, positive, tableOf } from './versus/table.ts';
 
-interface Peer {
-  title: string;
-  readonly command: readonly string[];
-}
-
-const ROOT = join(import.meta.dirname, '..');
-const FLAGS = ['--log-level', 'error', '--quota-backend-bytes', String(8 * 1024 ** 3)];
 const KEYS_MIN = 10_000;
 
 const { values } = parseArgs({
@@ -47,37 +35,15 @@ if (number('keys') < KEYS_MIN || chosen.some(name => !Object.hasOwn(ROWS, name))
   console.error(`--keys is at least ${KEYS_MIN}, and --rows any of ${Object.keys(ROWS).join()}.`);
   process.exit(64);
 }
-const program = builtByGo(
-  'bench-load',
-  'bench/versus/load',
-  'test/platforms/etcd-tools/clients/go',
-);
+const program = loadProgram();
 const peers = values.peer.map(peerOf);
 const sides = peers.map(peer => () => round(peer));
 const rounds = await pairedRounds(number('rounds'), [() => round(), ...sides]);
 console.log(peers.map(({ title }, i) => tableOf(title, rounds[i]!)).join('\n\n'));
 if (values.plot !== undefined) writeFileSync(values.plot, plotOf(rounds[0]!));
 
-function peerOf(title: string): Peer {
-  const release = /^node@(.+)/.exec(title)?.[1];
-  if (release !== undefined) return onNode(fetchNode(release, join(ROOT, 'node_modules/.cache')));
-  if (basename(title) === 'node') return onNode(title);
-  if (title.endsWith('.js')) return { title, command: [process.execPath, title, 'serve'] };
-  return { title, command: [title === 'etcd' ? newestEtcd() : title] };
-}
-
-function onNode(node: string): Peer {
-  const version = execFileSync(node, ['--version'], { encoding: 'utf8' }).trim();
-  return { title: `on Node ${version}`, command: [node, join(ROOT, 'dist/cli/main.js'), 'serve'] };
-}
-
 async function round(peer?: Peer): Promise<Figures> {
-  await using cluster = await ProcessCluster.start({
-    size: number('size'),
-    flags: FLAGS,
-    ...(peer && { command: peer.command }),
-  });
-  if (peer?.command.length === 1) peer.title = `etcd ${(await cluster.status(0)).version}`;
+  await using cluster = await startCluster(number('size'), peer);
   const contender = new Contender(cluster, program, {
     keys: number('keys'),
     seconds: number('seconds'),

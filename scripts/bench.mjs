@@ -1,4 +1,4 @@
-// `npm run bench`: builds what is missing, then runs bench/server.ts; `npm run bench -- million` and
+// `npm run bench`: builds what is missing, then runs bench/server.ts; `npm run bench -- scale` and
 // the name of any other file in bench/ run that one. Further arguments go to it. `--peer` without
 // a load of one's own runs the table of bench/versus.ts.
 

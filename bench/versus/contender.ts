@@ -5,17 +5,21 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { EtcdClient } from '../../src/etcd/client/index.ts';
 import type { ProcessCluster } from '../../test/support/processes.ts';
+import { builtByGo } from './go.ts';
 import { cpuSeconds, type Resident, residentMegabytes } from './process-usage.ts';
 
 export interface Load {
   readonly kind:
     | ('fill' | 'put' | 'get' | 'range' | 'list' | 'txn')
-    | ('fanOut' | 'kubernetes' | 'grant' | 'firstSignIn');
+    | ('fanOut' | 'kubernetes' | 'grant' | 'firstSignIn')
+    | ('pastPages' | 'shortWatches');
   readonly clients: number;
   /** Calls a second of all clients together. Default: each client calls again as soon as it has an answer. */
   readonly rate?: number;
   /** The keys that a fill writes in one transaction. */
   readonly batchSize?: number;
+  /** The watches of other prefixes that stay open beside the short ones. */
+  readonly idleWatches?: number;
   readonly keys?: number;
   readonly seconds?: number;
   readonly valueBytes?: number;
@@ -41,6 +45,11 @@ const FAILOVER_MS_MAX = 30_000;
 const IDLE_SHARE = 0.2;
 const IDLE_MS = 500;
 
+/** Builds the Go program, and returns its path. */
+export function loadProgram(): string {
+  return builtByGo('bench-load', 'bench/versus/load', 'test/platforms/etcd-tools/clients/go');
+}
+
 export class Contender {
   readonly #cluster: ProcessCluster;
   readonly #program: string;
@@ -59,11 +68,11 @@ export class Contender {
 
   async run(load: Load): Promise<Result> {
     const { endpoint } = this.#cluster.member(await this.#cluster.leader());
-    const before = this.#cpuSeconds();
+    const before = this.cpuSeconds();
     const args = [JSON.stringify({ ...this.#usual, ...load, endpoint })];
     const { stdout } = await promisify(execFile)(this.#program, args, { timeout: LOAD_MS_MAX });
     const client = JSON.parse(stdout);
-    const members = this.#cpuSeconds() - before;
+    const members = this.cpuSeconds() - before;
     const clientShare = client.cpuSeconds / (client.cpuSeconds + members);
     return { ...client, cpuUs: (1e6 * members) / client.calls, clientShare };
   }
@@ -77,12 +86,16 @@ export class Contender {
     await using client = new EtcdClient({ endpoints: [endpoint], deadlineMs: LOAD_MS_MAX });
     const { header } = await client.put('compacted', '');
     await client.compact(header!.revision, { physical: true });
+    await this.idle();
+  }
+
+  async idle(): Promise<void> {
     for (const from = performance.now(); performance.now() - from < LOAD_MS_MAX; ) {
-      const before = this.#cpuSeconds();
+      const before = this.cpuSeconds();
       await pause(IDLE_MS);
-      if (1000 * (this.#cpuSeconds() - before) < IDLE_SHARE * IDLE_MS) return;
+      if (1000 * (this.cpuSeconds() - before) < IDLE_SHARE * IDLE_MS) return;
     }
-    throw new Error('the members stay busy after a compaction');
+    throw new Error('the members stay busy');
   }
 
   async leaderMemory(): Promise<Resident> {
@@ -93,7 +106,8 @@ export class Contender {
     return failOver(this.#cluster);
   }
 
-  #cpuSeconds(): number {
+  /** The processor time of the running members since their start. */
+  cpuSeconds(): number {
     const running = this.#cluster.members.filter(member => member.isRunning);
     return running.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0);
   }

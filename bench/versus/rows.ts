@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Contender, Load } from './contender.ts';
-import type { Figures } from './table.ts';
+import { type Figures, less } from './table.ts';
 
 type Row = (cluster: Contender, largeBytes: number) => Promise<Figures>;
 
@@ -131,8 +131,4 @@ async function beside(cluster: Contender, burst: Load): Promise<Figures[string]>
 
 function large(clients: number, valueBytes: number): Load {
   return { kind: 'put', clients, valueBytes, prefix: 'large' };
-}
-
-function less(value: number): Figures[string] {
-  return { value, isLessBetter: true };
 }

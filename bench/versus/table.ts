@@ -42,6 +42,10 @@ export async function pairedRounds(
   return peers.map(peer => rounds.map(round => [round.get(ours)!, round.get(peer)!]));
 }
 
+export function less(value: number): Figure {
+  return { value, isLessBetter: true };
+}
+
 export function describeMachine(): string {
   return `Node ${process.version}, ${cpus().length} cores of ${cpus()[0]?.model}, load ${loadavg()[0]}`;
 }

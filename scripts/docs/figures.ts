@@ -32,6 +32,10 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'puts a second, 1,000 clients': 'puts a second, 1,000 clients',
     'puts a second, 1 client': 'puts a second, 1 client',
     'time from killing the leader to the next put': 'SIGKILL of the leader to the next write, ms',
+    'a put of 1 client': '1,000,000 keys: a put of 1 client, median ms',
+    'a page of 500 keys at a past revision':
+      '1,000,000 keys: a page of 500 at a past revision, median ms',
+    "the database's file": "1,000,000 keys: the database's file, MB",
     'commands a second, from 1,024 sessions': '1,024 sessions with 1 in flight each',
     'locks a second through `joinCluster()` with PostgreSQL': '`joined`: locks a second',
     'locks a second on nodes with disks': 'leader: locks a second, 256 names',
@@ -52,6 +56,11 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "puts a second of 1 client, in a server's first five seconds":
       'puts a second, 1 client, first five seconds',
     "memory of the server's leader": 'resident memory of the leader after that, MB',
+    'a put of 1 client with 100,000 keys, 99th percentile':
+      '100,000 keys: a put of 1 client, 99th percentile',
+    'the slowest page of a list of 100,000 keys': '100,000 keys: the slowest page, ms',
+    'a new member catches up with a million keys':
+      '1,000,000 keys: a new member catches up, seconds',
     'commands a second of a state machine, 1 in flight': 'strings a second, 1 in flight',
     'one lock and its release, through `joinCluster()`': '`joined`: lock and release, ms',
     'median delay of 1,000 jobs, through `joinCluster()`':

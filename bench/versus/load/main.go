@@ -23,6 +23,7 @@ const connectionsMax = 8
 var load struct {
 	Endpoint, Kind, Prefix               string
 	Clients, Keys, ValueBytes, BatchSize int
+	IdleWatches                          int
 	Seconds, Rate                        float64
 }
 var value string
@@ -86,6 +87,10 @@ func prepare(clients []*etcd.Client) func() []float64 {
 		return fanOut(clients)
 	case "kubernetes":
 		return kubernetes(clients)
+	case "pastPages":
+		return pastPages(clients)
+	case "shortWatches":
+		return shortWatches(clients)
 	case "grant":
 		return grants(clients)
 	case "firstSignIn":

@@ -116,6 +116,8 @@ export class LogNode {
   refusal: KontikiError['code'] | null = null;
   /** Each proposal as `time verb`, whether or not it has reached the log. */
   readonly proposed: string[] = [];
+  /** Each combination of `verb timeoutMs` that the node has proposed. */
+  readonly timeouts = new Set<string>();
   readonly #cluster: LogCluster;
   #applied = 0;
 
@@ -216,6 +218,7 @@ export class LogNode {
 
   readonly #propose: Propose = (command, { timeoutMs }) =>
     new Promise((resolve, reject) => {
+      this.timeouts.add(`${(command as Command).order.do} ${timeoutMs}`);
       const fail = () =>
         reject(new KontikiError(this.refusal ?? 'TIMEOUT', 'unknown', 'no answer.'));
       const timer = this.#cluster.clock.after(timeoutMs!, fail);

@@ -126,3 +126,30 @@ test.each([
   await node.clock.advance(TTL_MS / 2);
   expect(await outcome).toBe(expected);
 });
+
+test.each([
+  [0, 3001, 'renew'],
+  [1, 3000, 'renew'],
+  [1, 3001, 'probe'],
+])(
+  'after %i timeouts, a claim that is answered in %i ms is followed by a %s',
+  async (timeouts, answerMs, expected) => {
+    const clock = new VirtualClock();
+    let claims = 0;
+    const propose = async (command: LockCommand) => {
+      if (command.do !== 'claim') return 0;
+      if (claims++ < timeouts) throw new KontikiError('TIMEOUT', 'unknown', 'no answer.');
+      await pause(clock, answerMs);
+      return 1;
+    };
+    const sent: string[] = [];
+    const renew: LockRequestHost['renew'] = async ({ id, ttlMs }) => {
+      sent.push(`${id === '' ? 'probe' : 'renew'} ${ttlMs}`);
+      return true;
+    };
+    const host = { clock, table: new LockTable(), propose, renew, ended() {} };
+    void new LockRequest(host, 'till', 'me', TTL_MS).acquire(() => true);
+    await clock.advance(TTL_MS / 2);
+    expect(sent[0]).toBe(`${expected} ${TTL_MS}`);
+  },
+);

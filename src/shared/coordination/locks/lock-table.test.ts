@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Dice } from '../../../../test/support/dice.ts';
 import { CLOCK_STEP_MS_MAX, type LockCommand, LockTable } from './lock-table.ts';
 
 const TTL_MS = 1000;
@@ -100,3 +101,28 @@ test('an image of many locks comes in short lines, and has them as they were whe
   log.table.load(namesOf(lines));
   expect(names.map(name => log.table.holder(name))).toEqual(before);
 });
+
+test.each([1, 2, 3])(
+  'each request is dropped when its time is up, also after a snapshot has replaced a used table, seed %i',
+  seed => {
+    const dice = new Dice(seed);
+    let [log, behind] = [new Log(), new Log()];
+    const endsAt = new Map<string, number>();
+    for (let step = 0; step < 300; step++) {
+      const [id, ttlMs] = [`r${step}`, dice.pick([100, 1000, 20_000])];
+      if (dice.chance(0.3)) {
+        log.order({ do: 'claim', name: dice.pick(['a', 'b']), id, ttlMs });
+        endsAt.set(id, log.table.clock + ttlMs + 2 * CLOCK_STEP_MS_MAX);
+      }
+      if (step > 0 && dice.chance(0.3)) {
+        behind.table.load(namesOf(log.table.image()!));
+        behind.index = log.index;
+        [log, behind] = [behind, log];
+      }
+      log.pass(100 * dice.between(1, 3));
+      const queued = [...log.table.queues.values()].flat().map(request => request.id);
+      const expected = [...endsAt].filter(([, at]) => at > log.table.clock).map(([one]) => one);
+      expect(queued.sort()).toEqual(expected.sort());
+    }
+  },
+);

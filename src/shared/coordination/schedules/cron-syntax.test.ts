@@ -74,3 +74,31 @@ test('a generated expression is ambiguous, or has the due times that node-cron g
     ).toEqual(theirs);
   }
 });
+
+test.each([
+  ['seconds', 0, 0, 59],
+  ['minutes', 1, 0, 59],
+  ['hours', 2, 0, 23],
+  ['days', 3, 1, 31],
+  ['months', 4, 1, 12],
+  ['weekdays', 5, 0, 6],
+])('a range of %s wraps around, and an invalid one is left as it is', (_, field, min, max) => {
+  const values = Array.from({ length: max - min + 1 }, (_, i) => min + i);
+  const rewritten = (item: string) =>
+    portableCron(Array(6).fill('*').with(field, item).join(' ')).split(' ')[field];
+  for (const from of [min + 1, max - 1, max])
+    for (const to of [min, from - 1])
+      for (const step of [1, 2, 5, values.length]) {
+        const range = [...values.filter(n => n >= from), ...values.filter(n => n <= to)];
+        expect(rewritten(`${from}-${to}/${step}`)).toBe(
+          range.filter((_, i) => i % step === 0).join(),
+        );
+      }
+  const kept = [
+    `${max}-${max}`,
+    `${max + 2}-${min}`,
+    `${max}-${min - 1}`,
+    `${max}-${min}/${values.length + 1}`,
+  ];
+  expect(kept.map(rewritten)).toEqual(kept);
+});

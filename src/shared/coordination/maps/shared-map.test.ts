@@ -71,6 +71,9 @@ test('a watch ends with the error of its node', async () => {
   await expect(next).rejects.toThrow('the disk has failed');
 });
 
+/** A process warns of each name only once. */
+let unknownOptions = 0;
+
 test('each call refuses a key that is no string, and warns of an unknown option', async () => {
   const { map, store, warn } = open();
   for (const name of ['', 5]) expect(() => new SharedMap(store, name as string)).toThrow('a name');
@@ -82,7 +85,8 @@ test('each call refuses a key that is no string, and warns of an unknown option'
   ];
   for (const [i, call] of calls.entries()) {
     await expect(call(5 as never, {})).rejects.toThrow('a map key must be a string');
-    await call('', { timeoutMs: 1, [`unknown${i}`]: 1 });
-    expect(warn.mock.calls[i]).toEqual([expect.stringContaining(`unknown${i}`)]);
+    const option = `unknown${unknownOptions++}`;
+    await call('', { timeoutMs: 1, [option]: 1 });
+    expect(warn.mock.calls[i]).toEqual([expect.stringContaining(option)]);
   }
 });

@@ -5,6 +5,7 @@ import { pause } from '../../../src/core/base/clock.ts';
 import { database } from '../../../src/library/sqlite/index.ts';
 import { oneWriterDatabase } from '../../../src/library/sqlite/machine/sqlite-database.ts';
 import { hasSqlite } from '../../support/requirements.ts';
+import { testMode } from '../../support/virtual-thread.ts';
 import { virtualCluster } from './virtual-cluster.ts';
 
 const MESSAGE_MS = 0.25;
@@ -56,6 +57,8 @@ test.skipIf(!hasSqlite())(
       await database(follower).run('INSERT INTO t SELECT sum(n) FROM t');
       return [early, rows()];
     };
-    expect(await run(seen())).toEqual([[{ n: 1 }], [{ n: 1 }, { n: 2 }, { n: 3 }]]);
+    // A node's thread sends each commit at once. Only `kontiki run` has one writer, and it has no thread.
+    const early = testMode.usesThread ? [{ n: 1 }, { n: 2 }] : [{ n: 1 }];
+    expect(await run(seen())).toEqual([early, [{ n: 1 }, { n: 2 }, { n: 3 }]]);
   },
 );

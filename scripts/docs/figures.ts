@@ -9,14 +9,14 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'README.md': {
     'a page of ten queries through Drizzle': 'page, Drizzle in a scope',
     'one insert': 'insert, in a scope',
-    'one insert, replicas 40 % busy': 'insert, in a scope, busy',
+    'a page over HTTP under `kontiki run`': 'a page of ten queries, µs',
     'puts a second, 1,000 clients': 'puts a second, 1,000 clients',
     "pause after the leader's process crashes": 'SIGKILL of the leader to the next write, ms',
   },
   'README.zh-CN.md': {
     '十次查询的页面，使用 Drizzle': 'page, Drizzle in a scope',
     单条插入: 'insert, in a scope',
-    '单条插入，副本繁忙 40 %': 'insert, in a scope, busy',
+    '`kontiki run` 下的 HTTP 页面': 'a page of ten queries, µs',
     '每秒写入次数，1,000 个客户端': 'puts a second, 1,000 clients',
     领导者进程崩溃后的停顿: 'SIGKILL of the leader to the next write, ms',
   },
@@ -61,7 +61,9 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'the slowest page of a list of 100,000 keys': '100,000 keys: the slowest page, ms',
     'a new member catches up with a million keys':
       '1,000,000 keys: a new member catches up, seconds',
-    'commands a second of a state machine, 1 in flight': 'strings a second, 1 in flight',
+    'map writes a second, 1,024 in flight': 'map writes a second, 1,024 in flight',
+    'puts a second of 1 client, right after a failover':
+      'puts a second, 1 client, right after a failover',
     'one lock and its release, through `joinCluster()`': '`joined`: lock and release, ms',
     'median delay of 1,000 jobs, through `joinCluster()`':
       'through `joinCluster()` with PostgreSQL: first time, median, ms',

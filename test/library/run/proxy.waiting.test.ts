@@ -397,6 +397,17 @@ describe.runIf(hasSqlite())('the proxy', () => {
     await closed;
   });
 
+  test("a stopping standby answers a busy client's next request, and then closes its connection", async () => {
+    const { standby } = await setUp();
+    const agent = new http.Agent({ keepAlive: true });
+    onTestFinished(() => agent.destroy());
+    await send(standby.port, { agent });
+    const closed = standby.proxy.close(60_000);
+    const late = await send(standby.port, { agent });
+    expect(late).toMatchObject({ status: 200, headers: { connection: 'close' } });
+    await closed;
+  });
+
   test('gives up a request at a frozen launcher once its epoch has ended', async () => {
     const { standby, remote, unused } = await setUp();
     const frozen = createServer(socket => socket.on('error', () => {}).resume()).listen(

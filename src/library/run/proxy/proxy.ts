@@ -21,8 +21,11 @@ const LAUNCHER_IDLE_MS = 5000;
 const CLIENT_IDLE_MS = 620_000;
 /** After its epoch, a launcher's last answers have this long to arrive. It may be frozen, and never close its connections. */
 const LAST_ANSWERS_MS = 2000;
-/** The other launchers learn of an epoch's end a little later. They can repeat a refused request, but not one whose connection broke. */
-const LATE_FORWARDS_MS = 1000;
+/**
+ * A request whose connection breaks can't be repeated, so a stopping node answers for this long after its last use. Busy
+ * clients are told to close their connections meanwhile, and the other launchers learn of the epoch's end.
+ */
+const LATE_REQUESTS_MS = 1000;
 /** The time in which the refusals of a stopping node leave the process. */
 const FLUSH_MS = 100;
 
@@ -43,8 +46,8 @@ export class ProxyServer {
   #router: Router | null = null;
   #epoch = { token: 0, since: 0 };
   #isStopping = false;
-  /** The last time at which another launcher may have taken this one for active. */
-  #targetedAt = Number.NEGATIVE_INFINITY;
+  /** The last time at which it was active or another launcher took it for that, or a client called before the stop. */
+  #usedAt = Number.NEGATIVE_INFINITY;
   readonly #idle = setInterval(() => this.#router ?? this.#tick(), 1000).unref();
 
   constructor(limits = HOLD) {
@@ -83,7 +86,7 @@ export class ProxyServer {
   async close(limitMs: number): Promise<void> {
     this.beginStop();
     const until = performance.now() + limitMs;
-    while (performance.now() < Math.min(until, this.#targetedAt + LATE_FORWARDS_MS))
+    while (performance.now() < Math.min(until, this.#usedAt + LATE_REQUESTS_MS))
       await pause(systemClock, FLUSH_MS);
     // It also closes the idle connections.
     this.#server.close();
@@ -136,7 +139,7 @@ export class ProxyServer {
     }
     this.#open.all.add(exchange);
     const route = this.#router?.route ?? null;
-    if (exchange.key !== undefined) this.#targetedAt = performance.now();
+    if (exchange.key !== undefined || !this.#isStopping) this.#usedAt = performance.now();
     // A forwarded request is never held or forwarded again, and a client that forges the header gets only a refusal.
     if (exchange.key !== undefined && !(route?.gate && route.key === exchange.key))
       exchange.refuse();
@@ -157,7 +160,7 @@ export class ProxyServer {
   #tick(): void {
     const now = performance.now();
     const route = this.#router?.route ?? null;
-    if (route?.gate !== undefined) this.#targetedAt = now;
+    if (route?.gate !== undefined) this.#usedAt = now;
     for (const exchange of this.#open.all) exchange.endIfAbandoned();
     for (const exchange of [...this.#held]) {
       const isLate = now - exchange.arrivedAt >= this.#limits.ms;

@@ -90,6 +90,12 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       expect(opened.flatMap(({ warnings }) => warnings)).toEqual([]);
     });
 
+    test('is continued by postgresStore() with the schema that the manual names', async () => {
+      await use(open(), 'first');
+      const own = postgresStore(poolOf(), { service: 'orders', schema: 'kontiki_public' });
+      expect(await use(own, 'second')).toBe('first');
+    });
+
     test.runIf(requirement('pgbouncer', PGBOUNCER !== undefined))(
       'leaves no search path behind a pooler',
       async () => {

@@ -323,7 +323,7 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       await store.save(sampleCheckpoint(2, 50), OVER_ANY);
       for (let index = 1; index <= 12; index++) await store.saveAside(sampleCheckpoint(1, index));
       expect((await admin.query('SELECT 1 FROM kontiki_aside')).rows).toHaveLength(10);
-      await admin.query(RESTORE!);
+      await admin.query(RESTORE!.replace("'orders'", "'default'"));
       expect(await verifyBackup((await store.load())!)).toMatchObject({ index: 12 });
       await admin.query(CLEAR!);
       expect(await store.load()).toBeNull();

@@ -84,6 +84,24 @@ describe.runIf(HAS_SQLITE)('a slow statement', { timeout: 180_000 }, () => {
     expect(probe).toHaveBeenCalledTimes(2);
   });
 
+  // With `thread`, the flush for a snapshot may be on its way when the transaction begins.
+  test('with a hold does not run again for a flush that has nothing to commit', async () => {
+    const ranOn: number[] = [];
+    const { cluster, db, run } = await probedCluster(id => ranOn.push(id));
+    let opened: OpenDatabase;
+    await run(cluster.node(1).read(machine => void (opened = databaseOf(machine))));
+    await run(
+      db(1).transaction(
+        async tx => {
+          await tx.run(SLOW);
+          await opened.flush();
+        },
+        { holdMs: 60_000 },
+      ),
+    );
+    expect(ranOn.filter(id => id === 1)).toHaveLength(2);
+  });
+
   test('with a hold reaches the followers before the leader repeats it', async () => {
     const ranAt = new Map<number, number>();
     const { clock, cluster, db, run } = await probedCluster(id => ranAt.set(id, clock.now()));

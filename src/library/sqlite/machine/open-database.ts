@@ -196,7 +196,7 @@ export class OpenDatabase {
   }
 
   async flush(): Promise<void> {
-    this.writes.commit();
+    this.writes.commitForFlush();
     await this.storage.flush().catch(error => Promise.reject(this.writes.fail(error)));
   }
 

@@ -172,6 +172,11 @@ export class WriteConnection {
     if (!this.isReaderCurrent) this.commit();
   }
 
+  /** Keeps an exclusive draft if nothing waits for a commit, because its statements would have to run again. */
+  commitForFlush(): void {
+    if (!this.hasExclusiveDraft || this.#records.size > 0) this.commit();
+  }
+
   /** Drops the draft, and commits the batches that have ended. */
   commit(): void {
     const ageMs = this.#commitTimer.stop();

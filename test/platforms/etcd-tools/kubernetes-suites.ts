@@ -15,8 +15,12 @@ const PACKAGES: Readonly<Record<string, string>> = {
   storage: 'k8s.io/apiserver/pkg/storage/etcd3',
 };
 
-/** Connects to the servers by itself, and takes a list of them for one address: it would wait for ever. */
-const TAKES_ONE_SERVER = '^TestEtcdStorage$';
+/**
+ * These tests get only the leader's address. The first connects by itself, and takes a list for one address, so it would
+ * wait for ever. The second expects a changed schema to hold for its very next request. The API server learns of the
+ * change from a watch, and on a follower the event can come later than that request (ADR 22).
+ */
+const TAKES_ONE_SERVER = '^(TestEtcdStorage|TestRatchetingFunctionality)$';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -34,7 +38,7 @@ async function onOneCluster(name: string): Promise<number> {
     cluster.explain(() => goTest(name, { KUBE_INTEGRATION_ETCD_URL: servers.join() }, which));
   const code = await test(urls, '-run', values.run, '-skip', TAKES_ONE_SERVER);
   if (code !== 0 || values.run !== '.') return code;
-  return await test(urls.slice(0, 1), '-run', TAKES_ONE_SERVER);
+  return await test([urls[await cluster.leader()]!], '-run', TAKES_ONE_SERVER);
 }
 
 /** These tests start an etcd inside of their process; test/platforms/etcd-tools/kubernetes/kontiki stands in for its module. */

@@ -20,7 +20,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
  * wait for ever. The second expects a changed schema to hold for its very next request. The API server learns of the
  * change from a watch, and on a follower the event can come later than that request (ADR 22).
  */
-const TAKES_ONE_SERVER = '^(TestEtcdStorage|TestRatchetingFunctionality)$';
+const TAKES_ONE_SERVER = ['TestEtcdStorage', 'TestRatchetingFunctionality'];
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -36,9 +36,12 @@ async function onOneCluster(name: string): Promise<number> {
   const urls = cluster.members.map(member => member.clientUrl);
   const test = (servers: string[], ...which: string[]) =>
     cluster.explain(() => goTest(name, { KUBE_INTEGRATION_ETCD_URL: servers.join() }, which));
-  const code = await test(urls, '-run', values.run, '-skip', TAKES_ONE_SERVER);
-  if (code !== 0 || values.run !== '.') return code;
-  return await test([urls[await cluster.leader()]!], '-run', TAKES_ONE_SERVER);
+  const anyOf = (names: string[]) => `^(${names.join('|')})$`;
+  const code = await test(urls, '-run', values.run, '-skip', anyOf(TAKES_ONE_SERVER));
+  const [pattern = '', ...subtests] = values.run.split('/');
+  const left = TAKES_ONE_SERVER.filter(one => new RegExp(pattern).test(one));
+  if (code !== 0 || left.length === 0) return code;
+  return await test([urls[await cluster.leader()]!], '-run', [anyOf(left), ...subtests].join('/'));
 }
 
 /** These tests start an etcd inside of their process; test/platforms/etcd-tools/kubernetes/kontiki stands in for its module. */

@@ -9,7 +9,7 @@ import { describe, expect, test } from 'vitest';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { hasSqlite } from '../../support/requirements.ts';
-import { APP, isAlive, kontiki, Launchers, type Member, type Start } from './launchers.ts';
+import { APP, isAlive, kontiki, Launchers, type Member, type Start, until } from './launchers.ts';
 
 async function lone(start: Start = {}) {
   const cluster = await Launchers.create(1, () => start);
@@ -74,7 +74,11 @@ describe.runIf(hasSqlite()).concurrent('kontiki run', { timeout: 120_000 }, () =
     const pid = await member.call('pid');
     await member.call('add', 'a');
     await member.stop('SIGKILL');
-    expect(isAlive(pid)).toBe(false);
+    // A process closes its output, which ends stop(), shortly before it has ended itself.
+    await until(
+      () => !isAlive(pid),
+      () => 'the application has outlived its launcher',
+    );
     await cluster.startAll();
     expect([await member.call('get', 'a'), keptBy(member, 'found')]).toEqual([1, []]);
     expect(keptBy(member, 'last')).toHaveLength(1);

@@ -246,10 +246,11 @@ export class Launchers {
   }
 }
 
-/** Zombies do not count. */
+/** A zombie counts only while another of its threads runs. */
 export function isAlive(pid: number): boolean {
   try {
-    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
+    const status = readFileSync(`/proc/${pid}/status`, 'latin1');
+    return !/^State:\s+[ZX].*^Threads:\s+[01]$/ms.test(status);
   } catch {
     return false;
   }

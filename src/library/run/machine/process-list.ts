@@ -13,8 +13,10 @@ export interface Listener {
 export function processesOf(group: number): number[] {
   return allProcesses().filter(pid => {
     const stat = orElse('', () => fs.readFileSync(`/proc/${pid}/stat`, 'latin1'));
-    const [state, , groupId] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return Number(groupId) === group && state !== 'Z';
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    const [state, groupId, threads] = [fields[0], Number(fields[2]), Number(fields[17])];
+    // The state is that of the main thread. Another thread can still write, and keeps the files locked.
+    return groupId === group && (state !== 'Z' || threads > 1);
   });
 }
 

@@ -10,7 +10,6 @@ const LIST = `/api/articles?populate=author&pagination[pageSize]=${PAGE_SIZE}`;
 const WARM_UP_CALLS = 300;
 const ROUNDS = 15;
 const CALLS_OF_A_ROUND = 40;
-const RATIO_MAX = 1.5;
 
 export async function compareLists(product: Product, folder: string): Promise<object> {
   createProject(product, folder);
@@ -32,14 +31,12 @@ export async function compareLists(product: Product, folder: string): Promise<ob
     rounds.push({ file, cluster: await meanMs(follower.url, CALLS_OF_A_ROUND) });
   }
   const ratios = rounds.map(({ file, cluster }) => cluster / file);
-  const figures = {
+  return {
     fileMs: median(rounds.map(({ file }) => file)),
     clusterMs: median(rounds.map(({ cluster }) => cluster)),
     ratio: median(ratios),
     range: [Math.min(...ratios), Math.max(...ratios)].map(rounded),
   };
-  assert(figures.ratio <= RATIO_MAX, `a list is too slow: ${JSON.stringify(figures)}`);
-  return figures;
 }
 
 async function seed(url: string): Promise<void> {

@@ -11,27 +11,24 @@ export interface Listener {
 
 /** The running processes of a group. It leaves out zombies, which stay for good if this program is process 1. */
 export function processesOf(group: number): number[] {
-  return allProcesses().filter(pid => {
-    const stat = orElse('', () => fs.readFileSync(`/proc/${pid}/stat`, 'latin1'));
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    const [state, groupId, threads] = [fields[0], Number(fields[2]), Number(fields[17])];
-    // The state is that of the main thread. Another thread can still write, and keeps the files locked.
-    return groupId === group && (state !== 'Z' || threads > 1);
-  });
+  return allProcesses().filter(pid => statOf(pid).group === group && folderOf(pid) !== null);
 }
 
 /** The processes that have started with this entry in their environment. */
 export function processesWith(entry: string): number[] {
-  return allProcesses().filter(pid =>
-    orElse('', () => fs.readFileSync(`/proc/${pid}/environ`, 'latin1')).includes(entry),
-  );
+  return allProcesses().filter(pid => {
+    const folder = folderOf(pid);
+    if (folder === null) return false;
+    return orElse('', () => fs.readFileSync(`${folder}/environ`, 'latin1')).includes(entry);
+  });
 }
 
 /** Paths, and names such as `socket:[123]`. */
 export function openedBy(pids: readonly number[]): string[] {
-  const targets = pids.flatMap(pid =>
-    orElse([], () => fs.readdirSync(`/proc/${pid}/fd`)).map(descriptor =>
-      orElse('', () => fs.readlinkSync(`/proc/${pid}/fd/${descriptor}`)),
+  const folders = pids.flatMap(pid => folderOf(pid) ?? []);
+  const targets = folders.flatMap(folder =>
+    orElse([], () => fs.readdirSync(`${folder}/fd`)).map(descriptor =>
+      orElse('', () => fs.readlinkSync(`${folder}/fd/${descriptor}`)),
     ),
   );
   return [...new Set(targets)];
@@ -58,6 +55,22 @@ export function listenersOf(pids: readonly number[]): Listener[] {
 function allProcesses(): number[] {
   if (!HAS_PROCESS_LIST) return [];
   return fs.readdirSync('/proc').map(Number).filter(Number.isInteger);
+}
+
+/**
+ * The folder in /proc that describes a process, or null for a zombie. A process looks like a zombie without files once its
+ * main thread has ended, but another thread can still write. Then that thread's folder describes it.
+ */
+function folderOf(pid: number): string | null {
+  if (statOf(pid).state !== 'Z') return `/proc/${pid}`;
+  const thread = orElse([], () => fs.readdirSync(`/proc/${pid}/task`)).find(id => id !== `${pid}`);
+  return thread === undefined ? null : `/proc/${pid}/task/${thread}`;
+}
+
+function statOf(pid: number): { state: string | undefined; group: number } {
+  const stat = orElse('', () => fs.readFileSync(`/proc/${pid}/stat`, 'latin1'));
+  const [state, , group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return { state, group: Number(group) };
 }
 
 /** A process may end at any time. */

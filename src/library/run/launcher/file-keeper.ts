@@ -61,7 +61,9 @@ export class FileKeeper {
       const isOwn =
         first.kind === 'file' && action === 'offer' && first.hash === (await file.hash());
       if (!isOwn && !(first.kind === 'empty' && action === 'block'))
-        throw new Error("the members' files have changed during the start");
+        throw new Error(
+          `the members' files have changed during the start. Stop any other program that writes to ${file.path}, on each member`,
+        );
       if (isOwn) {
         log('info', `the cluster begins with ${file.path}`);
         await writer.write(this.#read(file.path, writer), seeded(first.hash));

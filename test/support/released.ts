@@ -24,6 +24,7 @@ export const RELEASED = [
   'f36a7b3',
   '346d8cb',
   '81c0256',
+  '0fc000e',
 ] as const;
 export type Released = (typeof RELEASED)[number];
 /** CI runs the programs and rollbacks of this release, and the proof those of all. */

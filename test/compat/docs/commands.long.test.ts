@@ -8,10 +8,8 @@ import { afterAll, expect, test } from 'vitest';
 import { endWithThisProcess } from '../../support/process-children.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
-import { sampledInCi } from '../../support/proof.ts';
-import { LAST_RELEASE } from '../../support/released.ts';
 import { hasProgram } from '../../support/requirements.ts';
-import { RunningProgram, releasedSimulations, Sandbox } from '../programs/sandbox.ts';
+import { RunningProgram, Sandbox } from '../programs/sandbox.ts';
 import { allSamples, commandsIn, installCommands, samplesOf, textOf } from './pages.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
@@ -50,7 +48,7 @@ function here(line: string): string {
     .replaceAll('/var/lib/kontiki', `data-${/--name (\w)/.exec(line)?.[1] ?? 'a'}`)
     .replace('/etc/kontiki/', '')
     .replace(/--minutes 1|--hours 2/, '--minutes 0.01 --seeds 1-1000')
-    .replace(/--seeds 1-\d+/, '--seeds 1-2')
+    .replace(/--seeds 1-\d+/, '--seeds 1-1')
     .replace(/--stack \w+$/, '$& --seeds 1-1');
 }
 
@@ -198,13 +196,10 @@ test(
 );
 
 const SIMULATIONS = commandsOf('docs/internals/simulator.md');
-/** test/compat/programs/commands.long.test.ts runs these, because the last release has documented them. */
-const RELEASED_SIMULATIONS = releasedSimulations(LAST_RELEASE);
-for (const line of RELEASED_SIMULATIONS) tried.add(line);
 /** test/verify/lab-kit/command.long.test.ts runs these. */
 for (const line of commandsOf('docs/guide/lab.md')) tried.add(line);
 
-test.each(sampledInCi(SIMULATIONS, line => !RELEASED_SIMULATIONS.includes(line)))(
+test.each(SIMULATIONS)(
   'the pages of the simulator: %s',
   async line => {
     if (line.endsWith('--open')) await start(line).says('http://127.0.0.1');

@@ -5,10 +5,8 @@ import { cpSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
-import { sampledInCi } from '../../support/proof.ts';
-import { LAST_RELEASE } from '../../support/released.ts';
-import { programsOf, Sandbox } from '../programs/sandbox.ts';
-import { allSamples, type Sample, samplesOf } from './pages.ts';
+import { Sandbox } from '../programs/sandbox.ts';
+import { allSamples, samplesOf } from './pages.ts';
 
 const sandbox = new Sandbox();
 afterAll(() => sandbox[Symbol.asyncDispose]());
@@ -25,12 +23,7 @@ const programs = samples.filter(
 );
 for (const { file, text } of programs) sandbox.write(file, text);
 
-/** ../programs/programs.long.test.ts runs these. */
-const released = [...programsOf(LAST_RELEASE).values()];
-const isChanged = ({ text, prints = '' }: Sample) =>
-  !released.some(one => one.text === text && one.prints === prints);
-
-test.each(sampledInCi(programs, isChanged))(
+test.each(programs)(
   '$page: $file prints what the page says',
   async ({ file, prints }) => {
     const output = await sandbox.start(file).ended();

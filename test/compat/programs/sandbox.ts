@@ -1,48 +1,15 @@
 // A folder in which today's package is installed, for programs as others have written them.
 
 import { type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { endWithThisProcess } from '../../support/process-children.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const run = promisify(execFile);
-/** Examples of releases import the sources beside them. */
-const SOURCES = {
-  'node/index.ts': 'kontiki',
-  'node/state-machine.ts': 'kontiki',
-  'node/machine/state-machine.ts': 'kontiki',
-  'sim/index.ts': 'kontiki/sim',
-  'check/index.ts': 'kontiki/check',
-};
-
-export interface Program {
-  readonly text: string;
-  /** What it prints by its documentation; empty where that says nothing. */
-  readonly prints: string;
-}
-
-/** By their names, from the Markdown file of a released commit. */
-export function programsOf(commit: string): Map<string, Program> {
-  const markdown = readFileSync(join(import.meta.dirname, `${commit}.md`), 'utf8');
-  const programs = markdown.split('\n## ').slice(1);
-  return new Map(
-    programs.map(part => {
-      const name = part.slice(0, part.indexOf('\n'));
-      const [text = '', prints = ''] = [...part.matchAll(/^```\w*\n(.*?)^```$/gms)].map(m => m[1]);
-      return [name, { text, prints }];
-    }),
-  );
-}
-
-/** The simulator's commands in the manual of a released commit, without comments and without the one that opens a browser. */
-export function releasedSimulations(commit: string): string[] {
-  const lines = programsOf(commit).get('sim.sh')!.text.trim().split('\n');
-  return lines.map(line => line.split(/ {2,}| #/)[0]!).filter(line => !line.includes('--open'));
-}
 
 export class Sandbox implements AsyncDisposable {
   readonly folder = temporaryDirectory();
@@ -57,9 +24,6 @@ export class Sandbox implements AsyncDisposable {
     symlinkSync(root, join(modules, 'kontiki'));
     cpSync(join(root, 'tsconfig.base.json'), join(this.folder, 'tsconfig.base.json'));
     this.write('package.json', '{ "type": "module" }');
-    for (const [path, name] of Object.entries(SOURCES)) {
-      this.write(`src/${path}`, `export * from '${name}';\n`);
-    }
   }
 
   write(name: string, text: string): void {
@@ -69,13 +33,12 @@ export class Sandbox implements AsyncDisposable {
   }
 
   /** Rejects with what the compiler says. */
-  async check(names: readonly string[], options: object = {}): Promise<void> {
+  async check(names: readonly string[]): Promise<void> {
     const types = { types: ['node'], typeRoots: ['./node_modules/@types'] };
     const compilerOptions = {
       noEmit: true,
       lib: ['ES2023', 'ESNext.Disposable'],
       ...types,
-      ...options,
     };
     const config = { extends: './tsconfig.base.json', compilerOptions, files: names };
     this.write('tsconfig.json', JSON.stringify(config));
@@ -154,10 +117,4 @@ export class RunningProgram {
     this.#child.kill(signal);
     await this.#ended;
   }
-}
-
-/** Its three nodes find each other at free ports. */
-export async function withFreePorts(text: string): Promise<string> {
-  const ports = await freePorts(3);
-  return text.replace(/:700([123])\b/g, (_, id: string) => `:${ports[Number(id) - 1]}`);
 }

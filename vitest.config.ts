@@ -7,8 +7,6 @@ import { SlowestFirst } from './test/support/slowest-first.ts';
 /** A test's name decides when it runs: CONTRIBUTING.md. */
 const named = (kind: string): string[] => [`{src,test}/**/*.${kind}.test.ts`];
 const NAMED = ['mock', 'long', 'waiting', 'alone', 'proof'].flatMap(named);
-/** Quick tests that need a newer Node than the others. */
-const SQLITE = ['{src,test}/library/sqlite/**/*.test.ts'];
 
 export default defineConfig({
   test: {
@@ -23,8 +21,11 @@ export default defineConfig({
     // Files share what they import: to load it anew for each of them takes longer than most tests.
     isolate: false,
     // Otherwise each project, and each of CI's runs, transforms all sources again. The key is a hash of the source.
-    experimental: { fsModuleCache: true, fsModuleCachePath: '.cache/transformed' },
+    fsModuleCache: true,
+    fsModuleCachePath: '.cache/transformed',
     restoreMocks: true,
+    // The start of a concurrent test would clear the calls that the others have recorded.
+    clearMocks: false,
     sequence: { sequencer: SlowestFirst },
     setupFiles: ['test/support/file-times.ts'],
     reporters: [
@@ -34,8 +35,7 @@ export default defineConfig({
     ],
     onConsoleLog: text => !text.startsWith(MISSING),
     projects: [
-      { name: 'test', include: ['{src,test}/**/*.test.ts'], exclude: [...NAMED, ...SQLITE] },
-      { name: 'sqlite', include: SQLITE, exclude: NAMED },
+      { name: 'test', include: ['{src,test}/**/*.test.ts'], exclude: NAMED },
       // These tests replace a module, so they share no modules with other files. That makes them too slow for `npm test`.
       { name: 'mock', include: named('mock'), isolate: true },
       { name: 'long', include: named('long'), testTimeout: 60_000 },
@@ -44,6 +44,6 @@ export default defineConfig({
       // Their load would starve the processes of other tests, or they measure the heap of a new process.
       { name: 'alone', include: named('alone'), maxWorkers: 1, isolate: true },
       { name: 'proof', include: named('proof') },
-    ].map(test => ({ extends: true, test })),
+    ].map(test => ({ test })),
   },
 });

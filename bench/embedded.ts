@@ -116,7 +116,7 @@ async function figuresOf(nodes: readonly ChildProcess[]): Promise<Figures> {
   const figures: Figures = {};
   for (const { title } of loads) {
     const before = cpuUsed();
-    const [count, tookSeconds] = JSON.parse((await lines.next()).value[0]);
+    const [count, tookSeconds] = JSON.parse((await lines.next()).value![0]);
     if (title) figures[title] = { value: count / tookSeconds, cpuUs: (cpuUsed() - before) / count };
   }
   return figures;

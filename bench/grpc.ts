@@ -3,7 +3,7 @@
 //
 //   npx tsx bench/grpc.ts [calls] [connections] [concurrency]
 import { type ChildProcess, fork } from 'node:child_process';
-import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { createServer, type Server } from 'node:net';
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
@@ -82,7 +82,7 @@ function ourServer(): Server {
 function nodeServer(): Server {
   const framed = Buffer.concat([Buffer.from([0, 0, 0, 0, RESPONSE.length]), RESPONSE]);
   const server = createHttp2Server();
-  server.on('stream', stream => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     const parts: Buffer[] = [];
     stream.on('data', (part: Buffer) => parts.push(part));
     stream.on('end', () => {

@@ -75,7 +75,7 @@ async function follow(): Promise<void> {
     if (message.address !== undefined) {
       transport.setPeers([{ id: LEADER, address: message.address }]);
     } else if (message.cpu) process.send!({ cpu: cpuMicros() });
-    else void transport.close().then(() => process.disconnect());
+    else void transport.close().then(() => process.disconnect!());
   });
   process.on('disconnect', () => process.exit());
   process.send!({ address: transport.address });

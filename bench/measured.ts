@@ -44,7 +44,7 @@ export async function bundled(name: string, directory: string): Promise<string> 
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
   });
   return outfile;
 }

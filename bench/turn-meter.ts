@@ -121,7 +121,7 @@ export class Turns {
    * a system call is where a thread loses its processor: then the two would not belong together.
    */
   #clock(): [now: number, waitedMs: number] {
-    for (let waited = this.#waitedMs(); ; ) {
+    for (let waited = this.#waitedMs(); ;) {
       const now = performance.now();
       const after = this.#waitedMs();
       if (after === waited) return [now, waited];

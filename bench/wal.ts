@@ -124,7 +124,7 @@ async function oneWrite(root: string, zeroed: boolean, bytes: number): Promise<v
     const latencies: number[] = [];
     const data = Buffer.alloc(bytes, 7);
     const begun = performance.now();
-    for (let offset = 0; performance.now() - begun < SECONDS * 300; ) {
+    for (let offset = 0; performance.now() - begun < SECONDS * 300;) {
       const start = performance.now();
       await new Promise<void>((resolve, reject) => {
         step(fd, data, offset, error => (error === null ? resolve() : reject(error)));

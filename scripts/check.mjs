@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { setPriority } from 'node:os';
-import { answerHelp, bin, ensureBuilt, ensureInstalled, refuseUnknown, root } from './lib.mjs';
+import { answerHelp, bin, ensureBuilt, ensureInstalled, refuseUnknown, root, TSC } from './lib.mjs';
 
 /** The static checks have no time limits, so they yield to the tests, which have. */
 const BACKGROUND_NICENESS = 10;
@@ -10,7 +10,7 @@ const BACKGROUND_NICENESS = 10;
 const USAGE = `npm run check -- [static | long]
 Runs what CI runs after npm test.
   static  only format, lint, types, imports and dead code
-  long    only the long, mock and waiting tests, and SQLite's quick ones`;
+  long    only the long, mock and waiting tests`;
 answerHelp(USAGE);
 refuseUnknown(['static', 'long'], USAGE);
 const given = process.argv.slice(2);
@@ -18,22 +18,17 @@ const given = process.argv.slice(2);
 const announce = name => console.error(`── ${name}, at ${Math.round(process.uptime())} s`);
 
 const STATIC_CHECKS = [
-  ['types', bin('tsc'), ['-p', 'tsconfig.json']],
+  ['types', TSC, ['-p', 'tsconfig.json']],
   ['format and lint', bin('biome'), ['ci', '.']],
-  ['types of the pure layers', bin('tsc'), ['-p', 'tsconfig.pure.json']],
-  ['types of the playground', bin('tsc'), ['-p', 'ui/tsconfig.json']],
+  ['types of the pure layers', TSC, ['-p', 'tsconfig.pure.json']],
+  ['types of the playground', TSC, ['-p', 'ui/tsconfig.json']],
   // It imports the built package, as its readers do.
-  ['types of the NestJS example', bin('tsc'), ['-p', 'examples/nest/tsconfig.json']],
+  ['types of the NestJS example', TSC, ['-p', 'examples/nest/tsconfig.json']],
   ['imports', bin('depcruise'), ['--config', '.dependency-cruiser.cjs', 'src', 'ui', 'lab']],
   ['dead code', bin('knip'), []],
 ];
 
-/** With SQLite's quick tests, which `npm test` has skipped if it ran on an older Node. */
-const LONG_TESTS = [
-  'long tests',
-  bin('vitest'),
-  ['run', '--project', 'long', '--project', 'mock', '--project', 'sqlite'],
-];
+const LONG_TESTS = ['long tests', bin('vitest'), ['run', '--project', 'long', '--project', 'mock']];
 
 const WAITING_TESTS = ['tests that mostly wait', bin('vitest'), ['run', '--project', 'waiting']];
 

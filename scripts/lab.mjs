@@ -21,7 +21,7 @@ await build({
   bundle: true,
   format: 'esm',
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   packages: 'external',
   logLevel: 'error',
 });

@@ -8,6 +8,17 @@ import { fileURLToPath } from 'node:url';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
+/** TypeScript 7. The package `typescript` is TypeScript 6, which also has a `tsc` (docs/adr/0007). */
+export const TSC = join(root, 'node_modules/@typescript/native/bin/tsc');
+
+const NODE_MIN = packageJson().engines.node.replace('>=', '');
+if (process.versions.node.localeCompare(NODE_MIN, 'en', { numeric: true }) < 0) {
+  console.error(
+    `Kontiki needs Node ${NODE_MIN} or newer, but this is Node ${process.versions.node}. Install it from https://nodejs.org.`,
+  );
+  process.exit(1);
+}
+
 /** Scripts read the name of the tarball from the output of `npm pack`. */
 const TO_STDERR = { stdio: ['ignore', 2, 2] };
 
@@ -55,11 +66,6 @@ export function ensureInstalled() {
   const lock = join(root, 'package-lock.json');
   const isCurrent = existsSync(marker) && statSync(marker).mtimeMs >= statSync(lock).mtimeMs;
   if (isCurrent && hasTools()) return;
-  const [major, minor] = process.versions.node.split('.').map(Number);
-  if (major < 20 || (major === 20 && minor < 19)) {
-    console.error(`Kontiki needs Node 20.19 or newer, this is ${process.versions.node}.`);
-    process.exit(1);
-  }
   console.error('Installing dependencies …');
   // Not `npm ci`: it insists on the entries of every platform's optional packages, and a lock file
   // written against a registry that lacks some of them has none. Versions are the locked ones.

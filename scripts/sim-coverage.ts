@@ -53,7 +53,7 @@ async function bundle(): Promise<{ code: string; map: SourceMap }> {
     write: false,
     bundle: true,
     globalName: 'simulator',
-    target: 'node20',
+    target: 'node26',
     sourcemap: 'external',
     // Unused functions have to count as not reached.
     treeShaking: false,

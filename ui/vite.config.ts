@@ -91,9 +91,9 @@ export default defineConfig({
     license: { fileName: 'NOTICES.md' },
     target: 'es2022',
     modulePreload: { polyfill: false },
-    rollupOptions: { output: { format: 'iife' } },
+    rolldownOptions: { output: { format: 'iife' } },
   },
   worker: { format: 'iife' },
-  esbuild: { jsx: 'automatic', jsxImportSource: 'preact' },
+  oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   plugins: [partsOnDemand(), plainScript()],
 });

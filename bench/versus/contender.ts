@@ -90,7 +90,7 @@ export class Contender {
   }
 
   async idle(): Promise<void> {
-    for (const from = performance.now(); performance.now() - from < LOAD_MS_MAX; ) {
+    for (const from = performance.now(); performance.now() - from < LOAD_MS_MAX;) {
       const before = this.cpuSeconds();
       await pause(IDLE_MS);
       if (1000 * (this.cpuSeconds() - before) < IDLE_SHARE * IDLE_MS) return;

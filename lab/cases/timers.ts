@@ -56,7 +56,7 @@ async function repeat(lab: CaseLab, request: Request): Promise<void> {
 
 /** Pending calls do not hold up the heartbeats. The timer of the server's election expires meanwhile. */
 async function leadWithoutReplies(lab: CaseLab, ms = LEADING_MS): Promise<void> {
-  for (const end = lab.nowMs + ms; lab.nowMs < end; ) {
+  for (const end = lab.nowMs + ms; lab.nowMs < end;) {
     lab.dropCalls();
     await lab.expectCalls('noHeartbeat', HEARTBEAT_GAP_MS);
   }

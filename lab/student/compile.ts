@@ -27,7 +27,7 @@ export async function compile(file: string, directory: string): Promise<Program>
       write: false,
       format: 'cjs',
       platform: 'node',
-      target: 'node20',
+      target: 'node26',
       sourcemap: 'external',
       sourcesContent: false,
       // An ES module is strict, and a script is not.

@@ -13,7 +13,7 @@ export function bundle(options) {
     absWorkingDir: root,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     metafile: true,
     minifySyntax: true,
     logLevel: 'error',

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
-import { bin, packageJson, root, run } from '../lib.mjs';
+import { bin, packageJson, root, run, TSC } from '../lib.mjs';
 import { buildCommonJsClient } from './client-bundles.mjs';
 import { buildCommonJsLibrary } from './commonjs-library.mjs';
 import { buildConsolePage } from './console-page.mjs';
@@ -58,7 +58,7 @@ const bundling = {
 
 console.error('  2/4 type declarations');
 rmSync(dist, { recursive: true, force: true });
-run(bin('tsc'), ['-p', 'tsconfig.build.json']);
+run(TSC, ['-p', 'tsconfig.build.json']);
 for (const entry of libraries) {
   mkdirSync(join(dist, dirname(entry)), { recursive: true });
   writeFileSync(join(dist, `${entry}.d.ts`), `export * from '../types/${sourceOf(entry)}.js';\n`);
@@ -90,7 +90,7 @@ const { metafile } = await build({
   splitting: true,
   format: 'esm',
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   ...bundling,
   logLevel: 'error',
 });

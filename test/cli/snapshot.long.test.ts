@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { systemHost } from '../../src/core/base/system-host.ts';
@@ -77,8 +77,8 @@ const steps = fc.array(
   { maxLength: 40, size: 'max' },
 );
 
-test('a snapshot has the state of its beginning, however far a compaction is swept, and goes on alike', () =>
-  fc.assert(
+test('a snapshot has the state of its beginning, however far a compaction is swept, and goes on alike', async () =>
+  await fc.assert(
     fc.asyncProperty(steps, steps, async (before, after) => {
       const kv = new KvMachine(new MemoryBackend(), { sweepPerBatch: 0 });
       for (const step of before) step(kv);

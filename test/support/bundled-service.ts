@@ -27,7 +27,7 @@ export class BundledService {
     // Within the project, for there the packages are found.
     const service = new BundledService(mkdtempSync(join(cache, 'service-')));
     const stdin = { contents: text, loader: 'ts', resolveDir: import.meta.dirname } as const;
-    const settings = { bundle: true, format: 'esm', platform: 'node', target: 'node20' } as const;
+    const settings = { bundle: true, format: 'esm', platform: 'node', target: 'node26' } as const;
     const common = { ...settings, alias: sources, packages: 'external' } as const;
     await build({ ...common, stdin, outfile: service.file });
     if (!text.includes('thread')) return service;

@@ -137,7 +137,7 @@ export class Harness {
     const bytes = Buffer.concat(this.#written);
     this.#written = [];
     const frames: Frame[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const size = bytes.readUIntBE(at, 3);
       const payload = bytes.subarray(at + 9, at + 9 + size);
       const id = readU32(bytes, at + 5);

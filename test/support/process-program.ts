@@ -41,7 +41,7 @@ async function bundle(): Promise<string> {
     outdir,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     packages: 'external',
     logLevel: 'error',
   });

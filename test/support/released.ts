@@ -111,7 +111,7 @@ async function bundle(entry: string, outfile: string): Promise<void> {
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     packages: 'external',
     logLevel: 'error',
   });

@@ -51,7 +51,7 @@ export class RunSummary implements Reporter {
   /** Vitest also reports the tests that `-t` leaves out as skipped. */
   #countSkipped(module: TestModule): number {
     const names = [...module.children.allTests('skipped')].map(test => test.fullName);
-    return names.filter(name => this.#selected?.test(name.replaceAll(' > ', ' ')) ?? true).length;
+    return names.filter(name => this.#selected?.test(name) ?? true).length;
   }
 }
 

@@ -33,7 +33,7 @@ function contended(lock, callers, seconds) {
   let holder = null;
   let released = null;
   return sampled(callers, seconds, async (caller, samples, isOver) => {
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const held = await lock('contended', caller);
       if (holder !== null) throw new Error(`callers ${holder} and ${caller} hold the same lock`);
       holder = caller;

@@ -51,7 +51,7 @@ async function work({ first, last, step, twiceEvery, mix }: SweepJob): Promise<v
     const run = { first: seed, last: seed, stack, plan, createWorkload: workloadFor(stack) };
     await sweep({ ...run, twiceEvery: runsTwice ? 1 : 0, onSeed });
   }
-  process.disconnect();
+  process.disconnect!();
 }
 
 // Ctrl-C reaches every process of the terminal; the parent decides what it means.

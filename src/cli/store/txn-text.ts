@@ -144,7 +144,7 @@ function parseOp(line: number, text: string): RequestOp {
 /** Splits as a shell does. Only double quotes have escapes, and a word with escapes is returned as bytes. */
 function words(line: number, text: string): Bytes[] {
   const found: Bytes[] = [];
-  for (let rest = text.trim(); rest !== ''; ) {
+  for (let rest = text.trim(); rest !== '';) {
     const end = wordEnd(rest);
     if (end === 0 || /\S/.test(rest.charAt(end)))
       throw new TxnTextError(line, 'a quote is not closed, or text follows it');

@@ -15,7 +15,7 @@ export function readSmallFile(path: string, bytesMax: number): Uint8Array {
   const buffer = Buffer.allocUnsafe(bytesMax + 1);
   const descriptor = openSync(path, 'r');
   try {
-    for (let length = 0; length <= bytesMax; ) {
+    for (let length = 0; length <= bytesMax;) {
       const count = readSync(descriptor, buffer, length, buffer.length - length, null);
       if (count === 0) return buffer.subarray(0, length);
       length += count;

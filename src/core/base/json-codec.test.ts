@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { IS_PROOF } from '../../../test/support/proof.ts';
 import { jsonCodec } from './json-codec.ts';
@@ -32,7 +32,7 @@ describe('the JSON codec', () => {
     );
   });
 
-  test('keeps any data, and gives the same bytes for its copy', () => {
+  test('keeps any data, and gives the same bytes for its copy', async () => {
     const anything = fc.anything({
       withBigInt: true,
       withDate: true,
@@ -41,7 +41,7 @@ describe('the JSON codec', () => {
       withNullPrototype: true,
       key: fc.oneof(fc.string(), fc.constantFrom('$map', '$plain', '$date', '__proto__', 'toJSON')),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(anything, value => {
         const copy = copyOf(value);
         expect(copy).toStrictEqual(value);

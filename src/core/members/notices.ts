@@ -153,8 +153,7 @@ export interface Mismatch {
 
 /** The reason why a member that has just started is not ready. */
 export type DeclaredWait =
-  | { readonly code: 'listUnrecorded' }
-  | { readonly code: 'removalsPending'; readonly members: Ids };
+  { readonly code: 'listUnrecorded' } | { readonly code: 'removalsPending'; readonly members: Ids };
 
 /** From the leader of a cluster that finishes upgrades by itself. `nodes` keep it in the format `formats`. */
 export type UpgradeNotice =

@@ -11,7 +11,7 @@ function steps(cluster: string, keep: string): string[] {
       isLearner: word.includes('?'),
     }),
   );
-  for (const taken: string[] = []; ; ) {
+  for (const taken: string[] = []; ;) {
     const step = nextStep(members, keep.split(','));
     if (!('member' in step)) return [...taken, step.kind];
     taken.push(`${step.kind} ${step.member.name}`);

@@ -197,7 +197,7 @@ export async function describeBackups(
   chosen = '',
 ): Promise<StoredBackup[]> {
   const found = new Map<string, StoredBackup | null>();
-  for (let names = await list(); ; ) {
+  for (let names = await list(); ;) {
     const name = names.find(one => !found.has(one));
     if (name === undefined)
       return misdatedFirst(

@@ -14,7 +14,7 @@ const BMP_STRING = 0x1e;
 /** Splits concatenated values, such as the content of a sequence. Throws if a value is cut short. */
 export function readValues(bytes: Buffer): DerValue[] {
   const values: DerValue[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes.readUInt8(at + 1);
     const lengthBytes = first < 0x80 ? 0 : first - 0x80;
     const start = at + 2 + lengthBytes;

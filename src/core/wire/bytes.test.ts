@@ -1,13 +1,13 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, ByteWriter, WireError } from './bytes.ts';
 
 const EDGES = [0, 1, 127, 128, 16_383, 16_384, 2 ** 31 - 1, 2 ** 31, 2 ** 32, 2 ** 53 - 1];
 
 describe('varints', () => {
-  test('give back every safe integer', () => {
+  test('give back every safe integer', async () => {
     const numbers = fc.oneof(fc.constantFrom(...EDGES), fc.maxSafeNat());
-    fc.assert(
+    await fc.assert(
       fc.property(numbers, value => {
         const writer = new ByteWriter(1);
         writer.varint(value);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteWriter, WireError } from './bytes.ts';
 import { beginFrame, endFrame, FRAME_HEADER_BYTES, FrameSplitter } from './frame.ts';
@@ -20,10 +20,10 @@ function split(splitter: FrameSplitter, chunk: Uint8Array): Uint8Array[] {
 }
 
 describe('the splitter', () => {
-  test('finds the same frames however the stream is cut', () => {
+  test('finds the same frames however the stream is cut', async () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 6 });
     const cuts = fc.array(fc.nat(40), { minLength: 1, maxLength: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, cuts, (bodies, cuts) => {
         const stream = framed(...bodies);
         const splitter = new FrameSplitter();

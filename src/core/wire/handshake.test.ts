@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { helloOfFirstRelease } from '../../../test/core/conformance/transport-tools.ts';
 import { WireError } from './bytes.ts';
@@ -77,12 +77,12 @@ test.each([null, INTRODUCTION])(
   },
 );
 
-test('whatever is not a hello is a WireError', () => {
+test('whatever is not a hello is a WireError', async () => {
   const http = new TextEncoder().encode(
     'GET / HTTP/1.1\r\nHost: localhost:2380\r\nAccept: */*\r\n'.slice(0, HELLO_BYTES),
   );
   expect(() => decodeHello(http)).toThrow('not a Kontiki peer');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 50 }), bytes => {
       expect(() => decodeHello(bytes)).toThrow(WireError);
     }),

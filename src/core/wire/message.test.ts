@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { arbitraryMessage, BY_KIND } from '../../../test/core/conformance/arbitrary-messages.ts';
 import { IS_PROOF } from '../../../test/support/proof.ts';
@@ -43,8 +43,8 @@ function appendOf(entries: readonly Entry[]): Message {
 }
 
 describe.each(Object.entries(BY_KIND))('a message of kind %s', (_, arbitrary) => {
-  test('comes back as it was', () => {
-    fc.assert(
+  test('comes back as it was', async () => {
+    await fc.assert(
       fc.property(arbitrary as fc.Arbitrary<Message>, message => {
         expect(roundTrip([message])).toEqual([message]);
       }),
@@ -52,8 +52,8 @@ describe.each(Object.entries(BY_KIND))('a message of kind %s', (_, arbitrary) =>
     );
   });
 
-  test('cut short anywhere is a WireError', () => {
-    const [message] = fc.sample(arbitrary as fc.Arbitrary<Message>, { numRuns: 1, seed: 5 });
+  test('cut short anywhere is a WireError', async () => {
+    const [message] = await fc.sample(arbitrary as fc.Arbitrary<Message>, { numRuns: 1, seed: 5 });
     const body = bodyOf(message!);
     for (let length = 2; length < body.length; length++) {
       expect(() => decodeMessages(body.subarray(0, length))).toThrow(WireError);
@@ -61,8 +61,8 @@ describe.each(Object.entries(BY_KIND))('a message of kind %s', (_, arbitrary) =>
   });
 });
 
-test('a member of the release before gets all that it understands, and the rest promises nothing', () => {
-  fc.assert(
+test('a member of the release before gets all that it understands, and the rest promises nothing', async () => {
+  await fc.assert(
     fc.property(arbitraryMessage, message => {
       const writer = new ByteWriter();
       encodeMessages(writer, [message], WIRE_VERSION_MIN);
@@ -78,8 +78,8 @@ test('a member of the release before gets all that it understands, and the rest 
   );
 });
 
-test('a list of messages comes back in order', () => {
-  fc.assert(
+test('a list of messages comes back in order', async () => {
+  await fc.assert(
     fc.property(fc.array(arbitraryMessage, { maxLength: 20 }), messages => {
       expect(roundTrip(messages)).toEqual(messages);
     }),
@@ -113,7 +113,7 @@ test('entry data are views of the frame, not copies', () => {
   );
 });
 
-test('random and mutated bytes give messages or a WireError, nothing else', () => {
+test('random and mutated bytes give messages or a WireError, nothing else', async () => {
   const mutation = fc.record({ at: fc.nat(), value: fc.nat(255), cut: fc.boolean() });
   const decode = (body: Uint8Array) => {
     try {
@@ -122,7 +122,7 @@ test('random and mutated bytes give messages or a WireError, nothing else', () =
       expect(error).toBeInstanceOf(WireError);
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryMessage, fc.array(mutation, { maxLength: 4 }), (message, mutations) => {
       let body = bodyOf(message);
       for (const { at, value, cut } of mutations) {
@@ -133,7 +133,7 @@ test('random and mutated bytes give messages or a WireError, nothing else', () =
     }),
     { numRuns: IS_PROOF ? 3000 : 500 },
   );
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decode), {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decode), {
     numRuns: IS_PROOF ? 2000 : 300,
   });
 });

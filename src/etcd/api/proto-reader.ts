@@ -296,7 +296,7 @@ export class ProtoReader {
 
   /** A loop with a counter, so that nested groups cannot exhaust the stack. */
   #skipGroup(): void {
-    for (let open = 1; open > 0; ) {
+    for (let open = 1; open > 0;) {
       if (this.next() === 0) throw new ProtoError('message is cut short');
       if (this.#type === START_GROUP) open++;
       else if (this.#type === END_GROUP) open--;

@@ -45,7 +45,7 @@ describe('bytes of any kind', () => {
       const bytes =
         next(5) === 0 ? Uint8Array.from({ length: 300 }, () => next(256)) : fuzzTraffic(next);
       for (let flips = next(4); flips > 0; flips--) bytes[next(bytes.length)] = next(256);
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const end = at + 1 + next(200);
         fuzz.connection.receive(bytes.slice(at, end));
         at = end;

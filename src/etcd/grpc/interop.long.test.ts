@@ -1,6 +1,11 @@
 // Our server under stock clients, and our client against a stock server: node:http2 (nghttp2) and
 // grpc-js judge what we say, with their own Huffman code, windows, padding and timing.
-import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
+import {
+  connect as connectHttp2,
+  createServer as createHttp2Server,
+  type IncomingHttpHeaders,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import { gzipSync } from 'node:zlib';
 import * as grpcJs from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -185,7 +190,7 @@ describe('grpc-js as the client', () => {
 describe('node:http2 as the server', () => {
   test('our client understands its answers, windows and refusals', async () => {
     const stock = createHttp2Server();
-    stock.on('stream', (stream, headers) => {
+    stock.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
       stream.on('error', () => {}); // node reports its own refusal here
       if (headers[':path'] === '/t.T/Refuse') return stream.close(7);
       if (headers[':path'] === '/t.T/Web')

@@ -20,7 +20,7 @@ describe('message reader', () => {
       const reader = new MessageReader(10);
       const got: number[][] = [];
       for (const part of [bytes.subarray(0, cut), bytes.subarray(cut)]) {
-        for (let at = 0; at < part.length; ) {
+        for (let at = 0; at < part.length;) {
           at = reader.feed(part, at, part.length);
           const message = reader.take();
           if (message !== null) got.push([reader.flag, ...message]);

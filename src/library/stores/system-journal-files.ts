@@ -26,7 +26,7 @@ export async function loadJournal(
   signal?: AbortSignal,
 ): Promise<JournalRecord[]> {
   const folder = join(dir, FOLDER);
-  for (let from = after; ; ) {
+  for (let from = after; ;) {
     signal?.throwIfAborted();
     if (from !== 'last') {
       const records = await readPage(folder, from + 1);
@@ -97,7 +97,7 @@ export async function pruneJournal(
 /** The consecutive records from this one on. */
 async function readPage(folder: string, first: number): Promise<JournalRecord[]> {
   const records: JournalRecord[] = [];
-  for (let bytes = 0; records.length < JOURNAL_PAGE.records && bytes < JOURNAL_PAGE.bytes; ) {
+  for (let bytes = 0; records.length < JOURNAL_PAGE.records && bytes < JOURNAL_PAGE.bytes;) {
     const sequence = first + records.length;
     const data = await unlessGone(readFile(join(folder, nameOf(sequence))));
     if (data === null) break;

@@ -69,11 +69,7 @@ export interface AdminCalls {
 
 /** An integer beyond 2^53 is given in decimal, and a BLOB in hexadecimal. */
 export type SqlCell =
-  | null
-  | number
-  | string
-  | { readonly integer: string }
-  | { readonly hex: string };
+  null | number | string | { readonly integer: string } | { readonly hex: string };
 
 export interface SqlRows {
   readonly columns: readonly string[];

@@ -88,7 +88,7 @@ class Shrinker {
     await this.shorten();
     // A run of servers is slow and has few faults, so dropping those gains the most.
     if (!runsServers(this.#result.plan)) await this.simplify();
-    for (let before = Number.POSITIVE_INFINITY; this.sizeOf(this.#result) < before; ) {
+    for (let before = Number.POSITIVE_INFINITY; this.sizeOf(this.#result) < before;) {
       before = this.sizeOf(this.#result);
       await this.drop('faults');
       await this.drop('operations');

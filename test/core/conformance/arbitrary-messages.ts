@@ -1,6 +1,6 @@
 // Random messages of every kind, for round trips and for mutation.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Message, RefusalReason } from '../../../src/core/raft/messages.ts';
 import type {
   ConfigChange,

@@ -77,7 +77,7 @@ export class RawEnd {
 
   constructor(socket: net.Socket) {
     this.socket = socket;
-    socket.on('data', chunk => {
+    socket.on('data', (chunk: Buffer) => {
       this.received = Buffer.concat([this.received, chunk]);
       this.#changed();
     });

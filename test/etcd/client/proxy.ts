@@ -82,7 +82,7 @@ export class RoughProxy {
     call.on('trailers', received => {
       trailers = received;
     });
-    call.on('data', piece => isOpen() && this.#pass(piece, stream, headers[':path']!));
+    call.on('data', (piece: Buffer) => isOpen() && this.#pass(piece, stream, headers[':path']!));
     call.on('end', () => stream.end());
   }
 

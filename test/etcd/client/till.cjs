@@ -23,7 +23,7 @@ async function main() {
   const lease = shop.lease(30);
   await lease.put(`tills/${name}`).value('ready');
   await opened;
-  for (let sold = 0; sold < 15; ) {
+  for (let sold = 0; sold < 15;) {
     try {
       await shop.lock('drawer').do(sell);
       sold++;

@@ -41,7 +41,7 @@ function plainImage(model: Backend): Buffer {
 /** Overwrites each piece with the next, as a reader with one buffer does. */
 async function* inPieces(image: Buffer, random: Prng): AsyncGenerator<Uint8Array> {
   const piece = Buffer.alloc(100_000);
-  for (let at = 0; at < image.length; ) {
+  for (let at = 0; at < image.length;) {
     const length = image.copy(piece, 0, at, at + 1 + random.below(random.chance(0.8) ? 20 : 1e5));
     yield piece.subarray(0, length);
     at += length;

@@ -78,7 +78,7 @@ export async function runStore(seed: number, operations: number, other: KvMachin
       }
     });
   });
-  for (let index = 1; index <= operations; ) {
+  for (let index = 1; index <= operations;) {
     const commands = Array.from({ length: 1 + random.below(5) }, () => random.command());
     const meanwhile = { txn: random.readOnlyTxn(), answers: [] as unknown[] };
     const expected = commands.map(command => {

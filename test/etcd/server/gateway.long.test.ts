@@ -140,7 +140,7 @@ test('a watch tells each change in a line, in order', async () => {
   await Promise.all(
     Array.from({ length: 50 }, () => must(door, 'kv/put', { key, value: b64('v'.repeat(50_000)) })),
   );
-  for (let version = 1; version <= 50; )
+  for (let version = 1; version <= 50;)
     for (const { kv } of (await watch.next()).events) expect(kv.version).toBe(String(version++));
 });
 

@@ -48,7 +48,7 @@ const bodyOf = ({ text }: { text: string }) => text.slice(text.indexOf('\r\n\r\n
 /** The chunks that have arrived completely. */
 function chunksOf(response: { text: string }): string[] {
   const chunks: string[] = [];
-  for (let rest = bodyOf(response); ; ) {
+  for (let rest = bodyOf(response); ;) {
     const head = /^([0-9a-f]+)\r\n/.exec(rest);
     if (head === null) return chunks;
     const end = head[0].length + Number.parseInt(head[1]!, 16);

@@ -20,14 +20,7 @@ import { History, KEEP_MS, Location, REPLAYABLE, type Write } from './location.t
  * while the cluster runs on. `neighbour`: a cluster with another token shares the location.
  */
 export type Fault =
-  | 'lost'
-  | 'damaged'
-  | 'clock'
-  | 'outage'
-  | 'neighbour'
-  | 'fork'
-  | 'restore'
-  | 'copy';
+  'lost' | 'damaged' | 'clock' | 'outage' | 'neighbour' | 'fork' | 'restore' | 'copy';
 
 export type Result =
   | { readonly writes: Write[]; readonly index: number; readonly warnings: string[] }

@@ -11,7 +11,7 @@ const FOREVER = { waitMs: Number.POSITIVE_INFINITY };
 
 /** Writes on every node for a while, and fails if a write is held up. */
 async function expectWorking(service: LeasedService, nodes: Replica[], ms: number) {
-  for (const end = service.clock.now() + ms; service.clock.now() < end; ) {
+  for (const end = service.clock.now() + ms; service.clock.now() < end;) {
     await service.done(Promise.all(nodes.map(node => node.propose(0, { timeoutMs: 100 }))));
     await service.clock.advance(700);
   }

@@ -39,7 +39,7 @@ const steps = [
 ];
 
 console.log('open');
-for (const until = Date.now() + Number(ms); Date.now() < until; )
+for (const until = Date.now() + Number(ms); Date.now() < until;)
   if (mode === 'steady') steady();
   else
     try {

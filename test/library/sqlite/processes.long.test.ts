@@ -124,7 +124,7 @@ describe.skipIf(!HAS_SQLITE)('processes with transactions', { timeout: 600_000 }
     for (const id of IDS) await bank.call(id, 'crashInRebuild', id === 1 ? 2 : 1);
     const rebuilt = bank.call(1, 'rebuild').catch(() => {});
     // A node may learn of the commit only when the others are back.
-    for (const left = new Set(IDS); left.size > 0; ) {
+    for (const left = new Set(IDS); left.size > 0;) {
       const id = await until(
         'a node crashes',
         () => [...left].find(id => !bank.isRunning(id)),

@@ -115,7 +115,7 @@ class Stage {
   }
 
   #run(ms: number): void {
-    for (const end = this.#now + ms; this.#now < end; ) {
+    for (const end = this.#now + ms; this.#now < end;) {
       this.#now += TICK_MS;
       for (const [address, { core, facts }] of this.#actors) {
         core.step({ kind: 'tick', facts: { ...facts, now: this.#now, wall: 1e6 + this.#now } });

@@ -120,7 +120,7 @@ describe('maps', () => {
     await Promise.all(['a', 'a/', 'a/b/c', ...many].map(key => node.map('tree').set(key, 0)));
     const all = async (prefix: string, flat = false) => {
       const keys: string[] = [];
-      for (let after: string | null | undefined; after !== null; ) {
+      for (let after: string | null | undefined; after !== null;) {
         const args = { map: 'tree', prefix: b64(prefix), flat, ...(after && { after }) };
         const page = await ui.read('keys', args);
         keys.push(...page.rows.map(row => text(row.key) + (row.isFolder ? ' (folder)' : '')));

@@ -33,7 +33,7 @@ async function read(call: string, { url } = service): Promise<Buffer> {
 
 async function namesOnAllPages(query: Record<string, string>, from = service): Promise<string[]> {
   const names: string[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const body = await read(`jobs?${new URLSearchParams({ ...query, after })}`, from);
     const page: JobPage = JSON.parse(body.toString());
     expect(body.length).toBeLessThan(POLL_BYTES_MAX);

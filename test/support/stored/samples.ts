@@ -15,12 +15,7 @@ export const RELEASES: readonly string[] = RELEASED;
 export const RELEASES_WITH_BACKUPS = RELEASES.slice(RELEASED.indexOf('de3bbbd'));
 
 type SampleName =
-  | 'server'
-  | 'server-killed'
-  | 'server-backup'
-  | 'library'
-  | 'library-backup'
-  | 'checkpoint';
+  'server' | 'server-killed' | 'server-backup' | 'library' | 'library-backup' | 'checkpoint';
 
 interface Expected {
   readonly server: ServerData;

@@ -14,5 +14,9 @@ const changed = changedSources(mutant.edits);
 export default defineConfig({
   root: process.cwd(),
   plugins: [{ name: 'plant', enforce: 'pre', load: id => changed.get(id.split('?')[0]!) }],
-  test: { include: ['src/**/*.test.ts', 'test/**/*.test.ts'], testTimeout: 60_000 },
+  test: {
+    include: ['src/**/*.test.ts', 'test/**/*.test.ts'],
+    testTimeout: 60_000,
+    reporters: [['json', { stdout: true }]],
+  },
 });

@@ -5,7 +5,7 @@ import type { Scene } from './mutant.ts';
 
 /** A file that does not even load has no failed test, and does not count. */
 export async function failsWith(name: string, [file, title]: Scene): Promise<boolean> {
-  const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=json', '--bail=1'];
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--bail=1'];
   const args = [...vitest, '--config', 'test/verify/mutants/planted.config.ts', file, '-t', title];
   const env = { PATH: process.env.PATH, KONTIKI_PLANTED: name };
   const report = await new Promise<string>(resolve => {

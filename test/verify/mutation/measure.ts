@@ -104,7 +104,7 @@ async function failuresOf(
     .filter(file => chosenTests.length === 0 || chosenTests.includes(file));
   for (const testMs of target!.passesMs.slice(chosenTests.length > 0 ? -1 : 0)) {
     clear('files');
-    for (let left = tests; left.length > 0; ) {
+    for (let left = tests; left.length > 0;) {
       await runVitest(files, left, testMs);
       left = left.filter(file => !files.list('files').has(file));
       console.error(

@@ -99,7 +99,7 @@ export default class MutationRunner extends TestRunner {
     }
   }
 
-  onAfterRetryTask({ result }: RunnerTestCase): void {
+  override async onAfterRetryTask({ result }: RunnerTestCase): Promise<void> {
     if (result!.state === 'skip') return;
     const isLast = this.#runs.next(result!.state === 'pass').done;
     Object.assign(result!, { state: isLast ? 'pass' : 'fail', errors: [new Error('next run')] });

@@ -170,7 +170,7 @@ export class Members {
     checkId('id', id);
     const { clock } = this.#host;
     const refusal = () => (options?.force === true ? null : this.#removalRefusal(id));
-    for (const until = clock.now() + LINKS_WAIT_MS; refusal() !== null && clock.now() < until; )
+    for (const until = clock.now() + LINKS_WAIT_MS; refusal() !== null && clock.now() < until;)
       await pause(clock, RETRY_MS);
     await this.edit(() => {
       const error = refusal();

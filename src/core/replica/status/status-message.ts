@@ -16,8 +16,7 @@ export const STATUS_VERSION_MIN = 5;
 
 /** `all` also asks for the statuses that the peer has received. */
 export type StatusMessage =
-  | { readonly ask: 'own' | 'all' }
-  | { readonly statuses: readonly ReceivedStatus[] };
+  { readonly ask: 'own' | 'all' } | { readonly statuses: readonly ReceivedStatus[] };
 
 export function isStatusMessage(message: Message): boolean {
   return message.kind === 'forward' && message.term === 0 && message.proposals.length === 1;

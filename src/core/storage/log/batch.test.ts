@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Slab } from '../../base/slab.ts';
 import { ByteWriter } from '../../wire/bytes.ts';
@@ -25,9 +25,9 @@ function sealed(payload: Uint8Array, alignBytes: number): Uint8Array {
   return writer.copy();
 }
 
-test('a payload of any length comes back, and its size on disk is known before', () => {
+test('a payload of any length comes back, and its size on disk is known before', async () => {
   const lengths = fc.oneof(fc.nat(2000), fc.nat(40_000), fc.constantFrom(471, 472, 982, 983));
-  fc.assert(
+  await fc.assert(
     fc.property(lengths, fc.constantFrom(512, 4096), fc.nat(255), (length, align, salt) => {
       const payload = Uint8Array.from({ length }, (_, i) => (i * 13 + salt) & 255);
       const bytes = sealed(payload, align);

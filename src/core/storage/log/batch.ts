@@ -153,7 +153,7 @@ function copyInto(target: Uint8Array, bytes: Uint8Array, from: number): void {
  */
 function bodyCrc(bytes: Uint8Array, at: number, used: number, total: number): number {
   let crc = crc32c(bytes, at + BATCH_HEADER_BYTES, at + used);
-  for (let from = used; from < total; ) {
+  for (let from = used; from < total;) {
     const stamp = from - (from % SECTOR_BYTES) + STAMP_AT;
     crc = crc32cZeros(stamp - from, crc);
     crc = crc32c(bytes, at + stamp, at + stamp + 1, crc);
@@ -169,7 +169,7 @@ function bodyCrc(bytes: Uint8Array, at: number, used: number, total: number): nu
 function isPadding({ bytes, words }: ReadBytes, at: number, used: number, total: number): boolean {
   if (words === null || at % WORD_BYTES !== 0) return isZero(bytes, at, used, total);
   let any = 0;
-  for (let from = used; from < total; ) {
+  for (let from = used; from < total;) {
     const stamp = from - (from % SECTOR_BYTES) + STAMP_AT;
     const first = Math.min(stamp, Math.ceil(from / WORD_BYTES) * WORD_BYTES);
     const last = Math.max(first, stamp - (stamp % WORD_BYTES));

@@ -245,7 +245,7 @@ export class MemoryInode {
     // Losing all sectors, none and some are all worth testing.
     const share = chance.pick([0, 0.5, 0.9, 1]);
     const end = change.offset + change.bytes.length;
-    for (let from = change.offset; from < end; ) {
+    for (let from = change.offset; from < end;) {
       const to = Math.min(end, (Math.floor(from / SECTOR_BYTES) + 1) * SECTOR_BYTES);
       if (chance.chance(share)) {
         const cut = chance.chance(0.1) ? from + chance.below(to - from) : to;

@@ -75,7 +75,7 @@ class Scan {
     // A salvaged log starts its sequence numbers again.
     if (head !== null && head.header.firstSequence <= this.#sequence) this.#sequence = -1;
     const align = head?.header.alignBytes ?? USUAL_ALIGN_BYTES;
-    for (let at = head === null ? 0 : align; at < reader.size; ) {
+    for (let at = head === null ? 0 : align; at < reader.size;) {
       if (!reader.holds(at, align)) await reader.load(at, align);
       const header = readBatchHeader(reader.window, at - reader.start);
       const isOwn = header !== null && (head === null || header.segmentCrc === head.crc);

@@ -236,7 +236,7 @@ class FileReader implements SnapshotReader {
   async *content(): AsyncIterable<Uint8Array> {
     let blocks: Uint8Array[] = [];
     const parser = new SnapshotParser(this.#clusterId, content => blocks.push(content));
-    for (let at = 0; at < this.size; ) {
+    for (let at = 0; at < this.size;) {
       const bytes = await this.#file.read(at, READ_BYTES);
       if (bytes.length === 0) break;
       at += bytes.length;
@@ -272,7 +272,7 @@ class FileReader implements SnapshotReader {
  */
 async function parseFile(file: DiskFile, parser: SnapshotParser, again = false): Promise<void> {
   try {
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const bytes = await file.read(at, READ_BYTES);
       if (bytes.length === 0) return;
       parser.push(bytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { snapshotAt } from '../../../../test/core/conformance/storage-fixtures.ts';
 import { ByteWriter, WireError } from '../../wire/bytes.ts';
@@ -31,8 +31,8 @@ const BLOCKS = [new Uint8Array(90).fill(1), new Uint8Array(40).fill(2), new Uint
 const BYTES = file(...BLOCKS);
 
 describe('the parser of snapshot files', () => {
-  test('gives the content block by block, however the bytes are cut', () => {
-    fc.assert(
+  test('gives the content block by block, however the bytes are cut', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1 }), cuts => {
         const found: Uint8Array[] = [];
         const parser = new SnapshotParser(CLUSTER, content => found.push(content));
@@ -108,8 +108,8 @@ describe('the parser of snapshot files', () => {
     expect(() => parser.push(Uint8Array.of(0))).toThrow('after the end');
   });
 
-  test('random bytes are a WireError or unfinished', () => {
-    fc.assert(
+  test('random bytes are a WireError or unfinished', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 12, maxLength: 100 }), bytes => {
         expect(() => new SnapshotParser(CLUSTER).push(bytes)).toThrow(WireError);
       }),

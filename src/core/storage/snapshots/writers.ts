@@ -104,7 +104,7 @@ export class OwnSnapshotWriter implements SnapshotWriter {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       this.#block ??= beginSnapshotBlock(this.#out);
       const room = BLOCK_BYTES_MAX - blockContentBytes(this.#out, this.#block);
       const count = Math.min(bytes.length - at, room);

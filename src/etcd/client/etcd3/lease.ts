@@ -116,7 +116,7 @@ export class Lease extends EventEmitter<LeaseEvents> {
   async #keepAlive(ttlMs: number): Promise<void> {
     const forget = onAbort(this.#space.backend.closed, () => this.release());
     this.#expireAfter(performance.now(), ttlMs);
-    for (let worked = false; !this.revoked(); ) {
+    for (let worked = false; !this.revoked();) {
       worked = await this.#renewOnce(ttlMs, worked);
       await pause(worked ? ttlMs / 3 : RETRY_MS, this.#over.signal);
     }

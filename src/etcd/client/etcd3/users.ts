@@ -12,8 +12,7 @@ export interface IPermissionResult {
 }
 
 export type IPermissionRequest =
-  | IPermissionResult
-  | { permission: keyof typeof Permission; key: Key };
+  IPermissionResult | { permission: keyof typeof Permission; key: Key };
 
 const keysOf = (grant: IPermissionRequest) => fieldsOf('key' in grant ? grant.key : grant.range);
 const nameOf = (one: string | Named) => (typeof one === 'string' ? one : one.name);

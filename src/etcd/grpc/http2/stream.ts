@@ -161,7 +161,7 @@ export abstract class Stream implements Timed {
   #receivePart(bytes: Uint8Array, start: number, end: number): void {
     this.#reader ??= new MessageReader(this.connection.limits.messageBytesMax);
     const reader = this.#reader;
-    for (let at = start; at < end && !this.isOver(); ) {
+    for (let at = start; at < end && !this.isOver();) {
       at = reader.feed(bytes, at, end);
       const message = reader.take();
       if (message !== null) this.deliver(this.#plain(message, reader.flag));

@@ -41,7 +41,7 @@ test('a tree that grows to three levels and is emptied equals a map, and so do i
     const [from, to] = [dice.between(0, 3000), dice.pick([null, dice.between(3000, 6000)])];
     const cursorOf = () => copy.cursor(keyOf(from), to === null ? null : keyOf(to));
     const found = [];
-    for (const cursor = cursorOf(); cursor.next(); )
+    for (const cursor = cursorOf(); cursor.next();)
       found.push([numberOf(cursor.key), cursor.value]);
     deepEqual(found, entriesIn(expected, from, to));
     const cursor = cursorOf();
@@ -66,7 +66,7 @@ function checkView(dice: Dice, view: View, model: ReadonlyMap<number, number>): 
     deepEqual([found, cursor.next()], [expected, false]);
   }
   let total = 0;
-  for (let next: Uint8Array | null = from; next !== null; ) {
+  for (let next: Uint8Array | null = from; next !== null;) {
     const part = view.count(Table.LIVE, next, to, dice.between(1, 5));
     total += part.count;
     next = part.next;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { type Interval, IntervalSet } from './interval-set.ts';
 
@@ -9,10 +9,10 @@ const interval = (from: number, to: number | null): Interval => ({
   to: to === null ? null : Uint8Array.of(to >> 8, to),
 });
 
-test('a key is covered when one of the ranges holds it, however they came together', () => {
+test('a key is covered when one of the ranges holds it, however they came together', async () => {
   const number = fc.integer({ min: 0, max: 40 });
   const pair = fc.tuple(number, fc.option(number, { freq: 20 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(pair, { maxLength: 6 }), { maxLength: 12 }), groups => {
       const set = new IntervalSet([]);
       for (const group of groups)

@@ -102,7 +102,7 @@ function encodeBlob(changes: readonly PhysicalChange[], size: number): Uint8Arra
 export function readBlob(blob: Uint8Array, take: (change: PhysicalChange) => void): void {
   const view = new DataView(blob.buffer, blob.byteOffset, blob.byteLength);
   const part = (at: number, length: number) => blob.slice(at, at + length);
-  for (let at = 0; at < blob.length; ) {
+  for (let at = 0; at < blob.length;) {
     const table = view.getUint8(at);
     const keyLength = view.getUint32(at + 1);
     const key = part(at + 5, keyLength);

@@ -168,7 +168,7 @@ test.each(Object.keys(WRITES))('%s that a damaged key has misled are reported', 
       writeFileSync(file, readFileSync(file, 'latin1').replaceAll(damagedKey, key), 'latin1');
       const repaired = new LmdbBackend(systemDatabaseHost, path);
       const found = [];
-      for (const cursor = repaired.scan(Table.LIVE, bytes(''), null); cursor.next(); )
+      for (const cursor = repaired.scan(Table.LIVE, bytes(''), null); cursor.next();)
         found.push([Buffer.from(cursor.key).toString(), cursor.value[0]]);
       await repaired.close();
       expect(found, damagedKey).toEqual([...expected].sort(([a], [b]) => (a < b ? -1 : 1)));

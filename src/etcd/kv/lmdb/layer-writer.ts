@@ -192,7 +192,7 @@ export class LayerWriter {
   }
 
   async #writeTables(changes: Changes): Promise<void> {
-    for (let isEnded = false; !isEnded; ) {
+    for (let isEnded = false; !isEnded;) {
       let turns = TRANSACTION_TURNS_MAX;
       await this.#transaction(list => {
         isEnded = this.#addChanges(list, changes);

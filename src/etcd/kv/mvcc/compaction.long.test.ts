@@ -85,7 +85,7 @@ async function imageOf(machine: KvMachine): Promise<Buffer> {
 
 /** Steps of one record until all is swept; flushes after each if asked to. */
 function* sweepSteps(machine: KvMachine): Generator<void> {
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     isDone = machine.sweep(1);
     yield;
   }

@@ -142,7 +142,7 @@ test.each([1, 2, 3, 4])('the pages of lists have exact counts while keys change,
       keysOnly: below(5) === 0,
       minModRevision: below(10) === 0 ? 4 : 0,
     };
-    for (const step = start(machine, page); !step(1 + below(100)); )
+    for (const step = start(machine, page); !step(1 + below(100));)
       if (below(3) === 0) apply(machine, [put, remove][below(2)]!(keyOf(below(KEYS))));
     const { more, encodedKvs } = machine.range(page) as RangeResult;
     lists[n] = more ? { ...page, key: successor(readKey(encodedKvs.at(-1)!)) } : anyList();

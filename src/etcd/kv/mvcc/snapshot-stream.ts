@@ -40,7 +40,7 @@ export async function* writeImage(
   try {
     const image = new ImageWriter(at);
     for (let table = 0; table < TABLE_COUNT; table++) {
-      for (let next: Uint8Array | null = EMPTY; next !== null; ) {
+      for (let next: Uint8Array | null = EMPTY; next !== null;) {
         next = image.fillChunk(snapshot, table as Table, next);
         yield* image.takeChunks();
       }
@@ -143,7 +143,7 @@ class ImageWriter {
 
   #block(bytes: Uint8Array): void {
     this.#varint(bytes.length);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const count = Math.min(bytes.length - at, CHUNK_BYTES - this.#used);
       this.#chunk.set(count === bytes.length ? bytes : bytes.subarray(at, at + count), this.#used);
       this.#advance(count);

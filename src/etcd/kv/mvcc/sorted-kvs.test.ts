@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SortedKvs } from './sorted-kvs.ts';
 
@@ -6,11 +6,11 @@ const numberOf = (kv: Uint8Array) => kv[0]!;
 const bytes = (values: number[]) => values.map((value, i) => Uint8Array.of(value, i >> 8, i));
 const same = (kv: Uint8Array) => kv;
 
-test('any number of any values comes out sorted, equal ones as they came in, whatever the slices', () => {
+test('any number of any values comes out sorted, equal ones as they came in, whatever the slices', async () => {
   const values = fc.array(fc.integer({ min: 0, max: 9 }), { minLength: 0, maxLength: 5000 });
   const limit = fc.oneof(fc.constant(Infinity), fc.integer({ min: 1, max: 3000 }));
   const budget = fc.oneof(fc.constant(Infinity), fc.integer({ min: 1, max: 2000 }));
-  fc.assert(
+  await fc.assert(
     fc.property(values, limit, budget, (numbers, kept, slice) => {
       const kvs = bytes(numbers);
       const sorted = new SortedKvs(numberOf, (a, b) => b - a, kept);

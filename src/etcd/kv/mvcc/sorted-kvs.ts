@@ -60,7 +60,7 @@ export class SortedKvs<K> {
    */
   finish(budget: number, leave: (kv: Uint8Array) => Uint8Array): Uint8Array[] | null {
     if (this.#run.length > 0) this.#endRun();
-    for (let left = budget; left > 0; ) {
+    for (let left = budget; left > 0;) {
       this.#merge ??= this.#nextMerge();
       if (this.#merge === null) return this.#handOut(left, leave);
       const merged = this.#merge.step(left);

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { etcdErrors } from '../../api/errors.ts';
 import { Table } from '../../kv/backend/backend.ts';
@@ -96,7 +96,7 @@ test("a leader's snapshot brings users, roles and alarms along", async () => {
   expect(alarms.all).toEqual([{ member: '7', alarm: 1, isOwn: true }]);
 });
 
-test('merged ranges allow a range, or a lease, exactly when they allow each of its keys', () => {
+test('merged ranges allow a range, or a lease, exactly when they allow each of its keys', async () => {
   const point = fc.integer({ min: 1, max: 9 });
   // An end of 0 is open, and none is a single key. Halves stand for the keys between two.
   const range = fc.tuple(point, fc.option(fc.nat(9))).filter(([from, to]) => !to || from < to);
@@ -107,7 +107,7 @@ test('merged ranges allow a range, or a lease, exactly when they allow each of i
     key: Uint8Array.of(from),
     rangeEnd: to === null ? EMPTY : Uint8Array.of(to),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(range, { maxLength: 5 }),
       range,

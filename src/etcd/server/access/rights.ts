@@ -57,7 +57,7 @@ class KeyRanges {
   /** Whether all keys of the lease are covered. Reads one key per range, however many keys the lease has. */
   hasKeysOf(lease: bigint, view: View): boolean {
     if (lease === 0n || this.#rangeContaining(EMPTY)?.to === null) return true;
-    for (let from: Uint8Array | null = EMPTY; from !== null; ) {
+    for (let from: Uint8Array | null = EMPTY; from !== null;) {
       const key = firstKeyOf(lease, from, view);
       if (key === null) break;
       const range = this.#rangeContaining(key);
@@ -69,7 +69,7 @@ class KeyRanges {
 
   #rangeContaining(bytes: Uint8Array, start = 0, end = bytes.length): Range | null {
     let low = 0;
-    for (let high = this.#ranges.length; low < high; ) {
+    for (let high = this.#ranges.length; low < high;) {
       const middle = (low + high) >> 1;
       if (!isAbove(this.#ranges[middle]!.from, bytes, start, end)) low = middle + 1;
       else high = middle;

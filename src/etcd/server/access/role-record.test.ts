@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import type { Permission } from '../../api/auth-roles.ts';
 import { encodeRole } from '../../api/auth-roles-codec.ts';
@@ -11,7 +11,7 @@ const name = Buffer.from('role');
 const recordOf = (all: Permission[]) =>
   toBytes(encodeRole, { name, keyPermission: all.toSorted((a, b) => compareBytes(a.key, b.key)) });
 
-test('a changed role has the bytes that earlier releases store for it', () => {
+test('a changed role has the bytes that earlier releases store for it', async () => {
   const key = fc.uint8Array({ minLength: 1, maxLength: 2, max: 2 });
   const permission = fc.record({ permType: fc.nat(2), key, rangeEnd: fc.uint8Array() });
   const property = fc.property(fc.array(permission), permission, (all, added) => {
@@ -23,7 +23,7 @@ test('a changed role has the bytes that earlier releases store for it', () => {
       ...recordOf(others as Permission[]),
     ]);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 test('a change decodes only a few of many permissions', () => {

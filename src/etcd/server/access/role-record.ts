@@ -44,7 +44,7 @@ function offsetsIn(record: Uint8Array): number[] {
 /** Binary search for the first index that passes, or `count` if none does. */
 function firstWhere(count: number, passes: (index: number) => boolean): number {
   let low = 0;
-  for (let high = count; low < high; ) {
+  for (let high = count; low < high;) {
     const middle = (low + high) >> 1;
     if (passes(middle)) high = middle;
     else low = middle + 1;

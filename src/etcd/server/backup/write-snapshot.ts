@@ -93,12 +93,12 @@ function* batchesOf(
   table: Table,
   convert: (entry: BoltEntry) => BoltEntry,
 ): Generator<BoltEntry[]> {
-  for (let from: Uint8Array | null = EMPTY; from !== null; ) {
+  for (let from: Uint8Array | null = EMPTY; from !== null;) {
     const batch: BoltEntry[] = [];
     const cursor = view.scan(table, from, null);
     from = null;
     try {
-      for (let bytes = 0; from === null && cursor.next(); ) {
+      for (let bytes = 0; from === null && cursor.next();) {
         batch.push(convert(cursor));
         bytes += batch.at(-1)!.value.length;
         if (bytes >= BATCH_BYTES || batch.length === BATCH_ENTRIES_MAX)

@@ -91,7 +91,7 @@ function addRows(
 ): boolean {
   const cursor = view.scan(Table.LIVE, range.from, range.to);
   try {
-    for (let bytes = 0; cursor.next(); ) {
+    for (let bytes = 0; cursor.next();) {
       const folder = folderOf(cursor.key, query);
       const key = folder ?? cursor.key;
       const valueBytes = folder ? null : readValue(newestKv(view, cursor.value)).length;
@@ -149,7 +149,7 @@ export function* readHistory(scope: ReadScope, key: Uint8Array, before?: number)
   const { kv } = scope;
   const versions: KeyVersion[] = [];
   let revision = Math.min((before ?? deletedAt(kv, key) ?? Infinity) - 1, kv.store.revision);
-  for (let bytes = 0; versions.length < VERSIONS_MAX && bytes < HISTORY_BYTES_MAX; ) {
+  for (let bytes = 0; versions.length < VERSIONS_MAX && bytes < HISTORY_BYTES_MAX;) {
     if (revision < kv.store.compactRevision) return { versions, end: 'compacted' };
     const found = kvAt(kv.view, key, revision);
     if (found === undefined) return { versions, end: 'created' };

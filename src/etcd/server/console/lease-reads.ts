@@ -43,7 +43,7 @@ function* visit(
   each: (key: Uint8Array, value: Uint8Array) => void,
 ): Scan<void> {
   let left = max;
-  for (let next: Uint8Array | null = from; next !== null && left > 0; ) {
+  for (let next: Uint8Array | null = from; next !== null && left > 0;) {
     const cursor = kv.view.scan(table, next, to);
     next = null;
     let seen = 0;

@@ -65,7 +65,7 @@ export class PagedList {
 
   #split(item: Uint8Array, at: number): void {
     this.#at = at;
-    for (let from = 0; from < item.length; ) {
+    for (let from = 0; from < item.length;) {
       if (this.#at === PAGE_BYTES) this.#nextPage();
       const part = item.subarray(from, from + PAGE_BYTES - this.#at);
       this.#page.set(part, this.#at);

@@ -17,7 +17,7 @@ function setup() {
   const kv = new KvMachine(new MemoryBackend());
   const steps: Step[] = [];
   const finish = () => {
-    for (let step: Step | null | undefined = steps.pop(); step; ) step = step();
+    for (let step: Step | null | undefined = steps.pop(); step;) step = step();
   };
   return { kv, finish, count: new KeyCount(kv, { runJob: (_, step) => void steps.push(step) }) };
 }

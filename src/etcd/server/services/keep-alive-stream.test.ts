@@ -35,7 +35,7 @@ test('a client with very many leases is stopped and heard again a few times, not
   };
   new KeepAliveStream(member, renewals, call as unknown as StreamCall);
   const message = toBytes(encodeLeaseKeepAliveRequest, { id: 1n });
-  for (let left = 10_000; left > 0; ) {
+  for (let left = 10_000; left > 0;) {
     while (left > 0 && counts.paused === counts.resumed) {
       call.onMessage!(message);
       left -= 1;

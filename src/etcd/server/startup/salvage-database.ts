@@ -175,7 +175,7 @@ async function applyAll(
     entryAt: (index: number) => entries[index - first],
     isStopped: () => false,
   };
-  for (let done = 0; done < entries.length; ) {
+  for (let done = 0; done < entries.length;) {
     done = Math.min(entries.length, done + ENTRIES_PER_STEP);
     await replayEntries(parts, entries[done - 1]!);
     if (kv.backlogBytes > BACKLOG_BYTES_MAX) await kv.flush();

@@ -129,8 +129,7 @@ export type LeaseRole =
 
 /** Sent as JSON between the instances of one cluster: the field names must not change. */
 export type LeaseMessage =
-  | { readonly kind: 'leaseQuestion'; readonly askedAt: number }
-  | LeaseAnswer;
+  { readonly kind: 'leaseQuestion'; readonly askedAt: number } | LeaseAnswer;
 
 export interface LeaseAnswer {
   readonly kind: 'leaseAnswer';

@@ -11,7 +11,7 @@ export async function hasSuccessor(
   clock: Clock,
   cluster: number,
 ): Promise<boolean> {
-  for (const until = clock.now() + POLL.forMs; clock.now() < until; ) {
+  for (const until = clock.now() + POLL.forMs; clock.now() < until;) {
     await pause(clock, POLL.everyMs);
     const record = await store.read();
     if (record === null) return false;

@@ -62,7 +62,7 @@ export function hasOpenFork({ own, ignored, backups, records }: RetentionFacts):
 export function replacedClusters(facts: RetentionFacts): ReplacedCluster[] {
   const recordOf = (id: number) => facts.records.find(({ cluster }) => cluster === id);
   const replaced: ReplacedCluster[] = [];
-  for (let record = recordOf(facts.own.cluster); record?.isAutomatic === true; ) {
+  for (let record = recordOf(facts.own.cluster); record?.isAutomatic === true;) {
     const { cluster, position } = record.predecessors[0] ?? { cluster: 0 };
     if (position === undefined || replaced.some(one => one.cluster === cluster)) break;
     if (cluster === facts.own.cluster || !hasEnded({ cluster, position }, facts)) break;

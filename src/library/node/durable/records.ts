@@ -154,7 +154,7 @@ export class RecordWriter {
   /** The records for the commit of a batch. */
   next(position: Position, changes: Uint8Array | null): RecordChanges {
     const records = new Map<string, Uint8Array | null>();
-    for (let bytes = 0; bytes < this.#limits.queuedBytesPerCommit && this.#queue.length > 0; ) {
+    for (let bytes = 0; bytes < this.#limits.queuedBytesPerCommit && this.#queue.length > 0;) {
       const [name, value] = this.#queue.pop()!;
       records.set(name, value);
       bytes += value?.length ?? DELETION_BYTES;

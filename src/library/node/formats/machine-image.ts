@@ -83,7 +83,7 @@ export async function* readImage(
   for await (const piece of content) {
     received.push(piece);
     isBegun ||= takeMagic(received);
-    for (let frame = takeFrame(received, isBegun); frame !== null; ) {
+    for (let frame = takeFrame(received, isBegun); frame !== null;) {
       if (isEnded) throw invalidSnapshotError();
       isEnded = frame.kind === FrameKind.END;
       if (!isEnded) {
@@ -198,7 +198,7 @@ class PieceWriter {
   }
 
   #write(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + PIECE_BYTES - this.#used);
       this.#piece.set(part, this.#used);
       this.#used += part.length;

@@ -77,14 +77,12 @@ export interface StateMachineInParts<Command, Result, Part> extends Versioned<Co
 
 /** Any state machine; use it as `M extends AnyStateMachine`. */
 export type AnyStateMachine =
-  | StateMachine<never, unknown, unknown>
-  | StateMachineInParts<never, unknown, unknown>;
+  StateMachine<never, unknown, unknown> | StateMachineInParts<never, unknown, unknown>;
 export type CommandOf<M extends AnyStateMachine> = Parameters<M['apply']>[0];
 export type ResultOf<M extends AnyStateMachine> = ReturnType<M['apply']>;
 /** A command, from which the compiler can infer its `type` if it is one of an objectMachine(). */
 export type OfType<Command, Type> =
-  | Command
-  | ('~result' extends keyof Command ? Command & { readonly type: Type } : never);
+  Command | ('~result' extends keyof Command ? Command & { readonly type: Type } : never);
 /** The result of the commands of this type if they are those of an objectMachine(), and `Result` otherwise. */
 export type ResultFor<Command, Result, Type> = string extends keyof Command
   ? Result

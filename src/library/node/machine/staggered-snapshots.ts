@@ -30,8 +30,7 @@ const PAUSE_FACTOR = 20;
 const UNUSED_MS = 10_000;
 
 type State =
-  | { readonly is: 'idle' | 'waiting' }
-  | { readonly is: 'granted'; readonly lock: Lock | null };
+  { readonly is: 'idle' | 'waiting' } | { readonly is: 'granted'; readonly lock: Lock | null };
 
 export class StaggeredSnapshots {
   readonly #host: StaggerHost;

@@ -334,7 +334,7 @@ function isNull(bytes: Uint8Array): boolean {
 }
 
 async function skipState(first: Frame, rest: AsyncGenerator<Frame>): Promise<void> {
-  for (let frame = first; frame.kind !== FrameKind.END; ) frame = await nextFrame(rest);
+  for (let frame = first; frame.kind !== FrameKind.END;) frame = await nextFrame(rest);
 }
 
 function* framesOf(

@@ -55,7 +55,7 @@ export class DurableMachineServer extends MachineServer implements DurableMachin
     const replies: Uint8Array[] = [];
     this.#events.applying(entries);
     let turnBeganAt = clock.now();
-    for (let next = 0; next < entries.length; ) {
+    for (let next = 0; next < entries.length;) {
       if (clock.now() - turnBeganAt >= LIMITS.applySliceMs) {
         await new Promise<void>(resolve => clock.endOfTurn(resolve));
         turnBeganAt = clock.now();

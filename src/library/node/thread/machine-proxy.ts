@@ -9,8 +9,7 @@ import { ownBytes, type RpcChannel } from './rpc.ts';
 import { readRemoteStream, type SnapshotStreams } from './snapshot-stream.ts';
 
 type Outcome =
-  | { readonly replies: readonly Uint8Array[] }
-  | { readonly replies: null; readonly error: unknown };
+  { readonly replies: readonly Uint8Array[] } | { readonly replies: null; readonly error: unknown };
 
 export class MachineProxy implements Machine {
   readonly #rpc: RpcChannel<MachineCalls>;

@@ -58,7 +58,7 @@ export async function* readRemoteStream(
   content: number,
 ): AsyncGenerator<Uint8Array, void> {
   try {
-    for (let piece = await rpc.call('nextChunk', content); piece !== null; ) {
+    for (let piece = await rpc.call('nextChunk', content); piece !== null;) {
       yield piece;
       piece = await rpc.call('nextChunk', content);
     }

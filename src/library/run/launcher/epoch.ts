@@ -184,7 +184,7 @@ export class Epoch {
   async #watch(application: Application): Promise<void> {
     const { clock } = this.#parts;
     const runningMs = () => clock.now() - application.suspendedMs;
-    for (let readyAt = runningMs(); ; ) {
+    for (let readyAt = runningMs(); ;) {
       await pause(clock, PROBE_EVERY_MS);
       if (this.route === null) return;
       const problem = await application.probe();

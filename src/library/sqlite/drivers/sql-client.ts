@@ -15,8 +15,7 @@ export type SqlNode<M extends AnyStateMachine = SqliteDatabase> = KontikiNode<M>
 
 /** A node, a devCluster() or a testCluster(). */
 export type SqlSource =
-  | SqlNode
-  | { readonly nodes: KontikiNode<SqliteDatabase>[]; tick(ms: number): Promise<void> };
+  SqlNode | { readonly nodes: KontikiNode<SqliteDatabase>[]; tick(ms: number): Promise<void> };
 
 export interface RunResult {
   readonly changes: number;

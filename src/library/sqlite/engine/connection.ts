@@ -313,7 +313,7 @@ export class Connection {
 
   /** Prepares each statement only when it is needed, because it may use what an earlier one creates. */
   *#statementsIn(sql: string): Iterable<UserStatement> {
-    for (let rest = trimStart(sql); rest !== ''; ) {
+    for (let rest = trimStart(sql); rest !== '';) {
       const statement = this.#prepareFirst(rest);
       try {
         yield statement;

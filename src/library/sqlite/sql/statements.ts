@@ -105,7 +105,7 @@ export function splitStatements(text: string): { statements: string[]; rest: str
   const statements: string[] = [];
   let from = 0;
   let afterSemicolon = 0;
-  for (const scanner = new Scanner(text); scanner.next(); ) {
+  for (const scanner = new Scanner(text); scanner.next();) {
     if (text[scanner.start] !== ';') continue;
     const statement = trimStart(text.slice(from, scanner.end));
     const isComplete =

@@ -112,14 +112,14 @@ function isSpace(code: number): boolean {
 /** The first tokens, without comments. */
 export function tokensOf(sql: string, countMax = Number.POSITIVE_INFINITY): Token[] {
   const tokens: Token[] = [];
-  for (const scanner = new Scanner(sql); tokens.length < countMax && scanner.next(); )
+  for (const scanner = new Scanner(sql); tokens.length < countMax && scanner.next();)
     if (scanner.kind !== 'comment') tokens.push(scanner.token);
   return tokens;
 }
 
 export function parametersIn(sql: string): string[] {
   const names: string[] = [];
-  for (const scanner = new Scanner(sql); scanner.next(); )
+  for (const scanner = new Scanner(sql); scanner.next();)
     if (scanner.kind === 'parameter') names.push(scanner.token.text);
   return names;
 }
@@ -138,7 +138,7 @@ export function outlineOf(tokens: readonly Token[]): string {
 export function keywordsIn(sql: string, replacementOf = (_: Token) => ' '): string {
   let text = '';
   let from = 0;
-  for (const scanner = new Scanner(sql); scanner.next(); ) {
+  for (const scanner = new Scanner(sql); scanner.next();) {
     const { kind, start, end } = scanner;
     if (kind !== 'string' && kind !== 'name' && kind !== 'comment') continue;
     text += sql.slice(from, start) + replacementOf(scanner.token);

@@ -38,7 +38,7 @@ async function readFreelist(
     return --left >= 0;
   };
   const trunk = Buffer.alloc(pageBytes);
-  for (let page = header.readUInt32BE(HEADER.firstTrunk); page !== 0; ) {
+  for (let page = header.readUInt32BE(HEADER.firstTrunk); page !== 0;) {
     if (!add(page, TRUNK)) return null;
     await file.read(trunk, 0, pageBytes, (page - 1) * pageBytes);
     const end = 8 + 4 * trunk.readUInt32BE(4);

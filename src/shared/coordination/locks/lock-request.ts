@@ -220,7 +220,7 @@ export class LockRequest {
   /** Retries the release for one TTL, after which the request has expired anyway. */
   async #dequeue(): Promise<void> {
     const { clock } = this.#host;
-    for (const until = clock.now() + this.ttlMs; clock.now() < until; ) {
+    for (const until = clock.now() + this.ttlMs; clock.now() < until;) {
       try {
         const { name, id } = this;
         return void (await this.#host.propose({ do: 'release', name, id }, this.#timeoutMs));

@@ -57,7 +57,7 @@ function* lines(copies: readonly Copy[]): Iterable<string> {
 }
 
 function* entryLines(keys: readonly string[], texts: readonly string[]): Iterable<string> {
-  for (let i = 0; i < keys.length; ) {
+  for (let i = 0; i < keys.length;) {
     let line = '';
     for (; i < keys.length && line.length < LINE_LENGTH; i++) {
       line += `${i === 0 ? '' : ','}${JSON.stringify([keys[i], texts[i]])}`;

@@ -79,7 +79,7 @@ export function reduce(
   let size = Math.ceil(kept.length / 2);
   while (size >= 1) {
     let dropped = false;
-    for (let from = 0; from < kept.length; ) {
+    for (let from = 0; from < kept.length;) {
       const rest = [...kept.slice(0, from), ...kept.slice(from + size)];
       if (contradicts(new Set(rest))) {
         kept = rest;

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NumberSet } from './number-set.ts';
 
-test('it holds what was added and nothing else, however many there are', () => {
+test('it holds what was added and nothing else, however many there are', async () => {
   const numbers = fc.array(fc.nat(2 ** 30), { maxLength: 3000 });
-  fc.assert(
+  await fc.assert(
     fc.property(numbers, numbers, (added, asked) => {
       const ours = new NumberSet();
       const theirs = new Set<number>();

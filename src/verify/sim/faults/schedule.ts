@@ -20,7 +20,7 @@ export function drawSchedule(seed: number, plan: Plan): ScheduledFault[] {
   const schedule: ScheduledFault[] = [];
   const end = plan.durationMs * 1000;
   const first = 2 * plan.tickMs * plan.electionTicks * 1000 * chance.float();
-  for (let at = first; at < end && schedule.length < FAULTS_MAX; ) {
+  for (let at = first; at < end && schedule.length < FAULTS_MAX;) {
     schedule.push({
       number: schedule.length + 1,
       atUs: Math.round(at),

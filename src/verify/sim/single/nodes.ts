@@ -141,7 +141,7 @@ export class SingleNodeFault {
 
   async #callFor(ms: number, writes: OutageOracle, locks: OutageOracle): Promise<void> {
     const { world, judge, cluster, clients, workload, applied } = this.#parts;
-    for (const end = world.nowMs + ms; world.nowMs < end && judge.violation === null; ) {
+    for (const end = world.nowMs + ms; world.nowMs < end && judge.violation === null;) {
       for (const member of cluster.running()) {
         this.#call(member, async node => {
           const operation = clients.takeNumber();

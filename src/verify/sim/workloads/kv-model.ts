@@ -12,9 +12,7 @@ import { outputOf } from './kv-results.ts';
 import type { LeaseModel } from './lease-model.ts';
 
 type KvCommand =
-  | KvRequest
-  | { readonly compact: number }
-  | { readonly grant: number; readonly ttlMs: number };
+  KvRequest | { readonly compact: number } | { readonly grant: number; readonly ttlMs: number };
 
 /** The property under which the model checks an answer; null if the linearizability check covers it. */
 type JudgedBy = 'A-32' | 'A-33' | null;

@@ -127,7 +127,7 @@ function encodeCompare({ key, target, relation, operand }: Compare): Uint8Array 
 export function decodeKeyValue(bytes: Uint8Array): KeyValue {
   const texts = ['', ''];
   const numbers = [0, 0, 0, 0, 0, 0, 0];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const tag = bytes[at++]!;
     const [value, next] = readVarint(bytes, at);
     at = next;

@@ -15,11 +15,7 @@ import {
 } from './steps.ts';
 
 export type Driver =
-  | 'sqlite3'
-  | 'better-sqlite3'
-  | 'sqlite3Driver()'
-  | 'libsqlClient()'
-  | 'prismaAdapter()';
+  'sqlite3' | 'better-sqlite3' | 'sqlite3Driver()' | 'libsqlClient()' | 'prismaAdapter()';
 /** The functions that the runner has. `values` has only sql(). */
 export type Api = 'callbacks' | 'sequelize' | 'knex' | 'values';
 

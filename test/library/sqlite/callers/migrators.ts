@@ -63,7 +63,7 @@ export class Migrators {
     const { clock, replicas } = this.#cluster;
     const kinds = [{ isStart: true }, { isStart: true }, { release: 'same' }];
     const settings = r.pick([...kinds, ...kinds, {}, { release: `v${count}` }]);
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       await pause(clock, r.below(100));
       const replica = replicas[id - 1]!;
       const askedAt = clock.now();

@@ -278,7 +278,7 @@ test.skipIf(!hasSqlite()).each(seeds)(
     await run.cluster.write('CREATE TABLE t (n)');
     let forkCount = 0;
     const forks = new Set(Object.values(FORKS));
-    for (const faults = new Set([...Object.values(FAULTS), ...forks]); faults.size > 0; ) {
+    for (const faults = new Set([...Object.values(FAULTS), ...forks]); faults.size > 0;) {
       const fault = run.pick([...faults]);
       faults.delete(fault);
       await run.write();

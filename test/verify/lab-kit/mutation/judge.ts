@@ -21,7 +21,7 @@ export async function failureOf(source: string): Promise<string | null> {
   const { code, map } = transformSync(guarded, {
     loader: 'ts',
     format: 'cjs',
-    target: 'node20',
+    target: 'node26',
     sourcemap: true,
     banner: "'use strict';",
   });

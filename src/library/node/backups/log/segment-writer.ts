@@ -23,7 +23,7 @@ export class SegmentWriter {
 
   /** Stores the entries that the queue has now. `failures` counts the attempts that have just failed. */
   async write(queue: UploadQueue, replayable: Replayable, failures: number): Promise<void> {
-    for (const { lastIndex } = queue; queue.stored.index < lastIndex; ) {
+    for (const { lastIndex } = queue; queue.stored.index < lastIndex;) {
       const { entries, ...range } = queue.peek();
       const storedAt = Math.max(0, Math.floor(wallOf(this.#clock)));
       const segment = { ...range, time: lastTimeIn(entries, replayable) ?? storedAt };

@@ -37,7 +37,7 @@ export interface PackedChecksums {
 
 /** The first index that is in both lists with different checksums; undefined if there is none. */
 export function firstDifference(a: ResultChecksums, b: ResultChecksums): LogIndex | undefined {
-  for (let i = 0, j = 0; i < a.indexes.length && j < b.indexes.length; ) {
+  for (let i = 0, j = 0; i < a.indexes.length && j < b.indexes.length;) {
     const lead = a.indexes[i]! - b.indexes[j]!;
     if (lead === 0 && a.hashes[i] !== b.hashes[j]) return a.indexes[i];
     if (lead <= 0) i += 1;

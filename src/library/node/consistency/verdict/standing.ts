@@ -18,12 +18,7 @@
 import type { Configuration, NodeId } from '../../../../core/raft/types.ts';
 
 export type Fault =
-  | 'none'
-  | 'stateDiffers'
-  | 'awaitsRepair'
-  | 'resultDiffers'
-  | 'cannotApply'
-  | 'outdated';
+  'none' | 'stateDiffers' | 'awaitsRepair' | 'resultDiffers' | 'cannotApply' | 'outdated';
 
 export interface StandingFacts {
   readonly id: NodeId;

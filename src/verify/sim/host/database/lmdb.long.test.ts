@@ -37,7 +37,7 @@ async function replace(backend: LmdbBackend): Promise<void> {
 function checkedIndex(volume: SimVolume): number {
   const backend = open(machine.start(volume));
   const values: number[] = [];
-  for (const cursor = backend.scan(Table.LIVE, EMPTY, null); cursor.next(); )
+  for (const cursor = backend.scan(Table.LIVE, EMPTY, null); cursor.next();)
     values.push(cursor.value[0]!);
   expect(values).toEqual(KEYS.map(() => backend.durable.index));
   return backend.durable.index;

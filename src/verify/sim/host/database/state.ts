@@ -34,7 +34,7 @@ export interface Write {
 /** Returns the index of `key`, or ~index of the first greater key. */
 export function search(records: readonly StoredRecord[], key: Uint8Array): number {
   let low = 0;
-  for (let high = records.length; low < high; ) {
+  for (let high = records.length; low < high;) {
     const middle = (low + high) >>> 1;
     const order = compareBytes(records[middle]!.key, key);
     if (order === 0) return middle;

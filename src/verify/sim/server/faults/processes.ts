@@ -37,7 +37,7 @@ export const PROCESS_FAULTS: Faults = {
     for (const pod of pods) {
       if (random.chance(0.3)) pod.crashAt(random.between(1, 40));
       else if (random.chance(0.4)) crashInLargeTxn(pod, random);
-      for (let left = random.between(1, 3); left > pod.crashPoints.length; )
+      for (let left = random.between(1, 3); left > pod.crashPoints.length;)
         pod.crashPoints.push(random.between(1, random.pick([30, 120])));
     }
   },

@@ -58,7 +58,7 @@ export function requirementOf(op: RequestOp): Requirement {
 function covers({ accounts }: State, user: string, access: Access, range: TextRange): boolean {
   const grants =
     accounts.users.get(user)?.roles.flatMap(role => accounts.roles.get(role) ?? []) ?? [];
-  for (let key = range.key; key < endOf(range); ) {
+  for (let key = range.key; key < endOf(range);) {
     const grant = grants.find(one => one[access] && one.key <= key && key < endOf(one));
     if (grant === undefined) return false;
     key = endOf(grant);

@@ -71,7 +71,6 @@ const server: BackupFormat = {
   locationOf: backupDir =>
     backupDirLocation(systemServerHost, {
       backupDir,
-      isDirOptional: false,
       dataDir: '',
       logger: silentLogger,
     }),

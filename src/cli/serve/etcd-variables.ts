@@ -17,13 +17,13 @@ const ETCD_FLAGS = `
   tls-min-version trusted-ca-file wal-dir warning-apply-duration warning-unary-request-duration
   watch-progress-notify-interval`;
 
-/** Kontiki's own flags up to 0.4, which read all flags from ETCD_*. This list is frozen. */
-const RELEASED_OWN_FLAGS = `
+/** Kontiki's own flags that read ETCD_* too. This list is frozen. */
+const OWN_FLAGS = `
   allow-insecure-peers audit-log audit-log-maxbackups audit-log-maxsize auto-defrag auto-members auto-repair
   backup-command backup-command-timeout backup-dir backup-keep backup-schedule backup-time-zone peer-secret-file
   recover-from refuse-empty-cluster ui ui-actions`;
 
 export const FLAGS_WITH_ETCD_VARIABLE: ReadonlySet<string> = new Set([
-  ...`${ETCD_FLAGS} ${RELEASED_OWN_FLAGS}`.trim().split(/\s+/),
+  ...`${ETCD_FLAGS} ${OWN_FLAGS}`.trim().split(/\s+/),
   ...[OLD_NAMES, IGNORED_FLAGS, REFUSED_FLAGS].flatMap(table => Object.keys(table)),
 ]);

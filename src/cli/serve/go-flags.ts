@@ -85,14 +85,6 @@ export function environmentFlags(
   return { given, unknown };
 }
 
-export function isVariable({ source }: GivenValue): boolean {
-  return /^(ETCD|KONTIKI)_\S+$/.test(source);
-}
-
-export function isEtcdVariable({ source }: GivenValue): boolean {
-  return /^ETCD_\S+$/.test(source);
-}
-
 const TRUE = new Set(['1', 't', 'T', 'true', 'TRUE', 'True']);
 const FALSE = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
 

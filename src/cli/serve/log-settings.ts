@@ -56,7 +56,7 @@ export function logWarnings({ files }: LogSettings, given: Given): string[] {
   return idle.map(({ source }) => `${source} has no effect here: --log-outputs names no file`);
 }
 
-export function formatOf(value: GivenValue | undefined): LogFormat {
+function formatOf(value: GivenValue | undefined): LogFormat {
   const text = value?.text || 'json';
   if (text === 'json' || text === 'console') return text;
   throw usageError(`${value!.source}: ${JSON.stringify(text)} is neither json nor console.`);

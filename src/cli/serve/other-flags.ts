@@ -139,7 +139,7 @@ const NEEDLESS_FLAGS = {
   ),
 };
 
-/** Flags for features that Kontiki lacks. Earlier releases start with them, so they can't be refused. */
+/** Flags for features that Kontiki lacks, and that a server can run without. */
 export const MISSING_FLAGS: Readonly<Record<string, string>> = {
   ...because('Node.js has its own profiler: node --cpu-prof', 'enable-pprof'),
   ...because('ports are never shared', 'socket-reuse-port'),

@@ -13,7 +13,7 @@ export function httpConfig(given: Given): HttpConfig {
   const isAskedFor = isOn(given, 'enable-grpc-gateway');
   return {
     hasGateway: isAskedFor || !given.has('enable-grpc-gateway'),
-    // Earlier releases serve only probes on these URLs, so they may be reachable by more than the intended clients.
+    // By default these URLs serve only probes, so they may be reachable by more than the intended clients.
     gatewayUrls: isAskedFor ? list('listen-client-http-urls') : [],
     origins: list('cors').map(origin => origin.toLowerCase().replace(/\/$/, '')),
     hosts: list('host-whitelist').map(host => host.toLowerCase()),

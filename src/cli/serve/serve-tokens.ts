@@ -29,7 +29,7 @@ export function tokenConfig(given: Given): TokenConfig {
 }
 
 /** Null for simple tokens. Throws a CliError. */
-export function jwtConfig(value: GivenValue): TokenConfig | null {
+function jwtConfig(value: GivenValue): TokenConfig | null {
   const [kind = 'simple', ...pairs] = listOf(value);
   if (kind === 'simple') return null;
   if (kind !== 'jwt')

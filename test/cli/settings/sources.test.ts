@@ -10,7 +10,6 @@ import { removeDirectory, temporaryDirectory } from '../../support/process-ports
 
 const directory = temporaryDirectory();
 const file = join(directory, 'etcd.yml');
-const DEFAULTS = serveSettings([], {});
 afterAll(() => removeDirectory(directory));
 
 function fromFile(content: string | Buffer, ...flags: string[]) {
@@ -61,10 +60,11 @@ test.each([
   ['--warning-apply-duration', '48h'],
   ['--max-learners', ''],
   ['--experimental-max-learners', 'two'],
-])('%s=%s, with which earlier releases start, is a warning', (flag, value) => {
-  const { config, warnings } = serveSettings([`${flag}=${value}`], {});
-  expect(config).toEqual(serveSettings([], {}).config);
-  expect(warnings).toEqual([expect.stringMatching(`^${flag}: .* The default is used`)]);
+  ['--auth-token', 'jwt,sign-method=none'],
+  ['--bcrypt-cost', '2'],
+  ['--client-cert-auth', ''],
+])('%s=%s is an error that names the flag', (flag, value) => {
+  expect(() => serveSettings([`${flag}=${value}`], {})).toThrow(`${flag}: `);
 });
 
 test('quotes and a line end are no part of a directory, unless a member already lives there', () => {
@@ -116,10 +116,8 @@ test.each([
   ['ETCD_EXPERIMENTAL_ENABLE_V2V3', 'x'],
   ['ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES', 'x'],
   ['ETCD_ALLOW_INSECURE_PEERS', 'x'],
-])('%s=%s, which an earlier release ignored, is a warning; the flag is refused', (name, value) => {
-  const { config, log, warnings } = serveSettings([], { [name]: value });
-  expect({ config, log }).toEqual({ config: DEFAULTS.config, log: DEFAULTS.log });
-  expect(warnings).toEqual([expect.stringMatching(`^${name}: .* The default is used`)]);
+])('%s=%s is refused, like its flag', (name, value) => {
+  expect(() => serveSettings([], { [name]: value })).toThrow(`${name}: `);
   const flag = name
     .replace(/^[A-Z]+_/, '--')
     .toLowerCase()
@@ -127,19 +125,12 @@ test.each([
   expect(() => serveSettings([`${flag}=${value}`], {})).toThrow(flag);
 });
 
-test('a TLS switch with an empty value is off', () => {
-  expect(serveSettings(['--peer-auto-tls=', '--client-cert-auth='], {})).toEqual(DEFAULTS);
-});
-
-test('invalid compaction flags stop a new member, but not one that may date from the first release', () => {
+test('invalid compaction flags stop a member, with or without data', () => {
   enterEmptyDirectory();
   const flags = ['--auto-compaction-mode=revisions', '--auto-compaction-retention=1000'];
   expect(() => serveSettings(flags, {})).toThrow('neither periodic nor revision');
   addMember('default.etcd');
-  expect(serveSettings(flags, {})).toMatchObject({
-    config: { retention: null },
-    warnings: [expect.stringContaining('neither periodic nor revision')],
-  });
+  expect(() => serveSettings(flags, {})).toThrow('neither periodic nor revision');
 });
 
 test.each([

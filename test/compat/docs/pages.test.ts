@@ -40,11 +40,7 @@ const linksOf = (text: string) =>
 const CONTENTS = textOf('docs/contents.md');
 
 test('the contents list each English page', () => {
-  // Released versions name these paths, so each of them points to its page.
-  const pointers = ['divergence', 'etcd', 'upgrade', 'operate/library-running'].map(
-    name => `docs/${name}.md`,
-  );
-  const listed = [...linksOf(CONTENTS), ...pointers, 'docs/index.md', 'docs/contents.md'];
+  const listed = [...linksOf(CONTENTS), 'docs/index.md', 'docs/contents.md'];
   const english = PAGES.filter(page => page.startsWith('docs/') && originalOf(page) === page);
   // Two paths may share a page.
   expect([...new Set(listed)].sort()).toEqual([...english, 'ARCHITECTURE.md'].sort());
@@ -59,10 +55,9 @@ test('among the paths, only the upgrade guide names older releases', () => {
 
 test('the addresses that messages name are there', () => {
   const ofReleases = Object.entries({
-    '.': 'divergence etcd upgrade',
     guide: 'checkpoints failures instances join locks orms schedules sqlite sqlite-data stores',
     operate:
-      'backup compose-and-systemd divergence health kubernetes library-backup library-running permissions recovery security startup troubleshooting upgrade',
+      'backup compose-and-systemd divergence health kubernetes library-backup permissions recovery security startup troubleshooting upgrade',
     reference: 'backups etcd guarantees join-cluster metrics tls',
   }).flatMap(([folder, names]) => names.split(' ').map(name => `${folder}/${name}`));
   const sources = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(file =>

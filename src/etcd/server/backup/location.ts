@@ -31,31 +31,14 @@ export const REVISION_BUMP = 1_000_000_000;
 
 export interface LocationParts {
   readonly backupDir: string;
-  readonly isDirOptional: boolean;
   readonly dataDir: string;
   readonly logger: Logger;
 }
 
-/** The directory looks like that of another program, such as a backup script. An I/O error is no such sign. */
-class ForeignDirError extends Error {}
-
 export function backupDirLocation(host: DataHost, parts: LocationParts): BackupLocation {
-  let hasWarned = false;
-  const ignoreIfOptional = (error: unknown): [] => {
-    if (!parts.isDirOptional || !(error instanceof ForeignDirError)) throw error;
-    if (!hasWarned) {
-      parts.logger.warn(
-        'nothing can be restored from ETCD_BACKUP_DIR, so a new cluster starts empty. To wait for the backups instead, rename the variable to KONTIKI_BACKUP_DIR',
-        { why: error.message },
-      );
-    }
-    hasWarned = true;
-    return [];
-  };
   return {
     ...lineageRecordsIn(host, parts.backupDir, clusterName),
-    list: (signal, chosen) =>
-      storedBackups(host, parts.backupDir, signal, chosen).catch(ignoreIfOptional),
+    list: (signal, chosen) => storedBackups(host, parts.backupDir, signal, chosen),
     async verify(id, signal) {
       const path = join(parts.backupDir, id);
       const pause = pauseFor(host, parts.logger, signal);
@@ -142,17 +125,17 @@ export function storedBackups(
 /** Empty only if the directory exists and holds nothing that looks like a backup. */
 async function backupsIn(host: DataHost, dir: string): Promise<string[]> {
   const files = await readBackupDirectory(host, dir).catch((cause: Error) => {
-    const isForeign = hasCode(cause.cause, 'ENOENT', 'EACCES', 'EPERM', 'ENOTDIR');
-    throw new (isForeign ? ForeignDirError : Error)(`--backup-dir: ${cause.message}`, { cause });
+    throw new Error(`--backup-dir: ${cause.message}`, { cause });
   });
   if (files.some(isBackup)) return [...sequenceOf(files, isBackup).keys()];
   const misnamed = files.find(name => name.endsWith('.db'));
   if (misnamed === undefined) return [];
   const name = backupFileName({ time: host.clock.wall(), cluster: '0', revision: 0 });
-  throw withAdvice(
-    new ForeignDirError(`${join(dir, misnamed)} is not named like a scheduled backup`),
-    { action: 'renameBackup', file: misnamed, to: name },
-  );
+  throw withAdvice(new Error(`${join(dir, misnamed)} is not named like a scheduled backup`), {
+    action: 'renameBackup',
+    file: misnamed,
+    to: name,
+  });
 }
 
 function withBackup<T>(

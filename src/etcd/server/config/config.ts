@@ -41,8 +41,6 @@ export type BackupSchedule =
 export interface BackupConfig {
   /** An absolute path. */
   readonly dir: string;
-  /** Whether a new cluster may start although the directory is missing, forbidden, or holds only foreign snapshots. */
-  readonly isDirOptional?: boolean;
   /** Whether empty members restore a backup from the directory. */
   readonly restores: boolean;
   readonly choices: LineageChoices;

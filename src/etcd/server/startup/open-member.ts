@@ -221,8 +221,7 @@ async function backupPartsOf(
 ): Promise<BackupParts> {
   await host.files.rmTree(importingDir(dataDir)).catch(() => {});
   if (backup === null) return { choices: { isRehearsal: rehearsal } };
-  const { dir: backupDir, isDirOptional = false } = backup;
-  const backupLocation = backupDirLocation(host, { backupDir, isDirOptional, dataDir, logger });
+  const backupLocation = backupDirLocation(host, { backupDir: backup.dir, dataDir, logger });
   const { restores, choices, schedule } = backup;
   return { backupLocation, restores, choices, onlyReadsBackups: schedule === null };
 }

@@ -21,9 +21,9 @@ clusterDomain: cluster.local
 # Listen on IPv6 as well as IPv4. Needed if pods have only IPv6 addresses.
 ipv6: false
 
-# Membership follows `replicas`. Turn it off for an image of 0.3.
+# Membership follows `replicas`.
 autoMembers: true
-# A member with a damaged log sets its files aside and fetches the data again. Turn it off for an image of 0.3.
+# A member with a damaged log sets its files aside and fetches the data again.
 autoRepair: true
 # Start an empty cluster only once. The ConfigMap NAME-has-data records that, and outlives `helm uninstall`.
 bootstrapOnce: false

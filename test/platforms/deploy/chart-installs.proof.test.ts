@@ -1,4 +1,4 @@
-// The chart as a subchart, under `helm template`, on OpenShift, and over a release of 0.4.
+// The chart as a subchart, under `helm template`, on OpenShift, and over the last release.
 
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,14 +12,12 @@ type Objects = ReturnType<typeof template>;
 type Labels = Record<string, string>;
 interface Selector {
   readonly matchLabels: Labels;
-  readonly matchExpressions?: readonly { key: string; values: string[] }[];
 }
 
 const CHART = 'deploy/helm/kontiki';
 const OPENSHIFT = '--api-versions=security.openshift.io/v1';
 const ALL_HOOKS = {
   auth: { enabled: true },
-  image: { tag: 'other' },
   bootstrapOnce: true,
   backup: { enabled: true, existingClaim: 'backups' },
   restore: { id: 'a', file: 'b' },
@@ -55,22 +53,17 @@ function podsOf(objects: Objects, ...kinds: string[]) {
 }
 
 /** The StatefulSets whose first pod the selector matches. */
-function selected(objects: Objects, { matchLabels, matchExpressions = [] }: Selector): string[] {
+function selected(objects: Objects, { matchLabels }: Selector): string[] {
   const sets = Object.values(objects).filter(one => one.kind === 'StatefulSet');
   return sets.flatMap(({ metadata: { name }, spec }) => {
-    const labels = {
-      ...spec.template.metadata.labels,
-      'statefulset.kubernetes.io/pod-name': `${name}-0`,
-    };
-    const isMatch =
-      Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
-      matchExpressions.every(({ key, values }) => values.includes(labels[key]));
+    const { labels } = spec.template.metadata;
+    const isMatch = Object.entries(matchLabels).every(([key, value]) => labels[key] === value);
     return isMatch ? [name] : [];
   });
 }
 
 describe.runIf(hasProgram('helm') && hasHistory())('helm', () => {
-  test('each alias selects only its own pods, and keeps what is immutable in a release of 0.4', () => {
+  test('each alias selects only its own pods, and keeps what is immutable in the last release', () => {
     const values = { metrics: { podMonitor: { enabled: true } }, backup: { enabled: true } };
     const aliases = { config: values, locks: { ...values, fullnameOverride: 'locks' } };
     const old = render(aliases, writeReleasedChart(newPath()));
@@ -87,7 +80,6 @@ describe.runIf(hasProgram('helm') && hasHistory())('helm', () => {
         spec('StatefulSet').template.spec.topologySpreadConstraints[0].labelSelector,
       ])
         expect([selected(old, selector), selected(now, selector)]).toEqual([[name], [name]]);
-      expect(spec('Job', '-label').template.spec.containers[0].args).toContain(`${name}-0`);
       expect(spec('StatefulSet')).toEqual({
         ...old[`StatefulSet/${name}`].spec,
         template: expect.anything(),
@@ -103,13 +95,12 @@ describe.runIf(hasProgram('helm') && hasHistory())('helm', () => {
     expect(() => render({ config: {}, locks: {} })).toThrow('its own fullnameOverride');
   });
 
-  test('--reuse-values, which omits the new defaults, leaves the Services of 0.4 as they are', () => {
+  test('--reuse-values, which omits the new defaults, leaves the Services as they are', () => {
     const chart = writeReleasedChart(newPath());
     const old = template('kontiki', chart);
     cpSync(CHART, chart, { recursive: true, filter: path => !path.endsWith('values.yaml') });
     const now = template('kontiki', chart);
-    const kept = Object.keys(now).filter(key => !key.endsWith('-prepare'));
-    expect(kept.sort()).toEqual(Object.keys(old).sort());
+    expect(Object.keys(now).sort()).toEqual(Object.keys(old).sort());
     for (const key of ['Service/kontiki', 'Service/kontiki-peers'])
       expect(now[key].spec).toEqual(old[key].spec);
   });
@@ -143,7 +134,7 @@ describe.runIf(hasProgram('helm') && hasHistory())('helm', () => {
     const pods = podsOf(render({ store: { ...ALL_HOOKS, hooks } }), 'Job', 'Pod');
     const components = pods.map(pod => pod.metadata.labels['app.kubernetes.io/component']);
     expect(components.sort().join(' ')).toBe(
-      'auth bootstrapped label prepare recover restore scale-down secrets test',
+      'bootstrapped prepare recover restore scale-down secrets test',
     );
     for (const { metadata } of pods)
       expect(metadata).toMatchObject({ labels: { mesh: 'off' }, annotations: { inject: 'false' } });

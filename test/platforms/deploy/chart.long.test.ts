@@ -86,23 +86,6 @@ describe.runIf(hasProgram('helm'))('helm', () => {
       name: 'KONTIKI_REFUSE_EMPTY_CLUSTER',
       valueFrom: { configMapKeyRef },
     });
-    expect(objects).not.toHaveProperty(['Job/kontiki-auth']);
-  });
-
-  test.each(['tag=0.4.0', 'tag=mine', `digest=sha256:${'a'.repeat(64)}`])(
-    'a Job turns authentication on for the image with %s, which may ignore the password file',
-    image => {
-      expect(render(`--set=auth.enabled=true,image.${image}`)).toHaveProperty(['Job/kontiki-auth']);
-    },
-  );
-
-  test('the values for 0.3 give only flags that it has', () => {
-    const flags = serverArgs(render(example('release-0.3.yaml'))).map(flag => flag.split('=')[0]);
-    expect(flags.join(' ')).toBe(
-      '--name --data-dir --listen-client-urls --advertise-client-urls --listen-peer-urls ' +
-        '--initial-advertise-peer-urls --listen-metrics-urls --initial-cluster --peer-secret-file ' +
-        '--quota-backend-bytes --auto-compaction-mode --auto-compaction-retention --log-level --log-format',
-    );
   });
 
   test('text and large numbers reach the server unchanged', () => {

@@ -6,6 +6,7 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { root } from '../../../scripts/lib.mjs';
+import { LAST_RELEASE } from '../../support/released.ts';
 import { run } from './tools.ts';
 
 /** Returns the objects of `helm template` by `Kind/name`. The parser refuses duplicate keys. */
@@ -19,10 +20,12 @@ export function template(...args: string[]) {
   return Object.fromEntries(objects.map(one => [`${one.kind}/${one.metadata.name}`, one]));
 }
 
-/** Writes the chart of 0.4 to a new directory, and returns that. */
+/** Writes the chart of the last release to a new directory, and returns that. */
 export function writeReleasedChart(directory: string): string {
   mkdirSync(directory);
-  const input = execFileSync('git', ['archive', 'de3bbbd:deploy/helm/kontiki'], { cwd: root });
+  const input = execFileSync('git', ['archive', `${LAST_RELEASE}:deploy/helm/kontiki`], {
+    cwd: root,
+  });
   execFileSync('tar', ['-x', '-C', directory], { input });
   return directory;
 }

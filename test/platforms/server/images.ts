@@ -1,4 +1,4 @@
-// Builds deploy/Dockerfile from the working tree and from the release 0.3, and checks what the image holds.
+// Builds deploy/Dockerfile from the working tree and from the last release, and checks what the image holds.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -6,12 +6,13 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageJson, root } from '../../../scripts/lib.mjs';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { LAST_RELEASE } from '../../support/released.ts';
 import { step } from '../deployment/steps.ts';
 import { buildImage } from '../lab/lab.ts';
 import { IMAGE } from './release.ts';
 
 const DOCKERFILE = join(root, 'deploy/Dockerfile');
-const OLD_IMAGE = 'kontiki:0.3.0';
+const OLD_IMAGE = 'kontiki:released';
 
 /** Leaves out an image that the directory has already. */
 export async function buildImages(images: string, withOldRelease: boolean): Promise<void> {
@@ -19,7 +20,7 @@ export async function buildImages(images: string, withOldRelease: boolean): Prom
   if (isMissing(IMAGE)) await step(IMAGE, () => buildImage(root, IMAGE, images, DOCKERFILE));
   if (!withOldRelease || !isMissing(OLD_IMAGE)) return;
   const sources = temporaryDirectory();
-  const archive = execFileSync('git', ['archive', '02e9781'], { cwd: root, maxBuffer: 2 ** 28 });
+  const archive = execFileSync('git', ['archive', LAST_RELEASE], { cwd: root, maxBuffer: 2 ** 28 });
   execFileSync('tar', ['-x', '-C', sources], { input: archive });
   await step(OLD_IMAGE, () => buildImage(sources, OLD_IMAGE, images, DOCKERFILE));
   removeDirectory(sources);

@@ -8,7 +8,7 @@ import { eventually, TIMEOUT_SECONDS } from '../deployment/steps.ts';
 import type { Lab } from '../lab/lab.ts';
 import { CHART, Release } from './release.ts';
 
-/** Upgrades a release of the chart 0.4 with two aliases, of which one has the default name. */
+/** Upgrades the last release's chart with two aliases, of which one has the default name. */
 export async function aliases(lab: Lab): Promise<void> {
   const release = await Release.inNewNamespace(lab, 'aliases');
   const image = { tag: packageJson().version };
@@ -16,7 +16,7 @@ export async function aliases(lab: Lab): Promise<void> {
     config: { image, replicas: 3, backup: { enabled: true } },
     locks: { image, replicas: 1, fullnameOverride: 'locks' },
   };
-  const released = writeReleasedChart(join(lab.directory, 'chart-0.4'));
+  const released = writeReleasedChart(join(lab.directory, 'released-chart'));
   const oldParent = writeParentChart(join(lab.directory, 'old-parent'), released, values);
   const newParent = writeParentChart(join(lab.directory, 'new-parent'), CHART, values);
   const podsBehind = async (service: string): Promise<string> => {
@@ -32,10 +32,8 @@ export async function aliases(lab: Lab): Promise<void> {
 
   await release.helm('install', oldParent, '--wait');
   await release.kontiki('put', 'greeting', 'hello', '--timeout=60s');
-  assert.equal(await podsBehind('locks'), 'kontiki-0 kontiki-1 kontiki-2 locks-0');
+  assert.equal(await podsBehind('locks'), 'locks-0');
   await release.helm('upgrade', newParent, '--set=locks.backup.enabled=true');
-  // This pod is replaced last, and must stay behind its Services until then.
-  assert.equal(await release.get('pod/kontiki-0', '{.metadata.labels.kontiki/cluster}'), 'kontiki');
   await release.kubectl('rollout', 'status', 'statefulset', `--timeout=${TIMEOUT_SECONDS}s`);
   for (const suffix of ['', '-peers']) {
     assert.equal(await podsBehind(`kontiki${suffix}`), 'kontiki-0 kontiki-1 kontiki-2');
@@ -43,7 +41,7 @@ export async function aliases(lab: Lab): Promise<void> {
   }
   assert.equal(await release.kontiki('get', 'greeting', '--value-only', '--timeout=60s'), 'hello');
   const size = '{.spec.resources.requests.storage}';
-  assert.equal(await release.get('pvc/kontiki-backups', size), '10Gi');
+  assert.equal(await release.get('pvc/kontiki-backups', size), '60Gi');
   assert.equal(await release.get('pvc/locks-backups', size), '60Gi');
   await release.uninstall();
 }

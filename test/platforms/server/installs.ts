@@ -24,7 +24,7 @@ export const INSTALLS: Record<string, (lab: Lab) => Promise<unknown>> = {
   password: lab => step('authentication after a restore', () => password(lab)),
   once: lab => step('a release bootstraps only once', () => bootstrapOnce(lab)),
   upgrade,
-  aliases: lab => step('upgrade two aliases of the chart 0.4', () => aliases(lab)),
+  aliases: lab => step('upgrade two aliases of the released chart', () => aliases(lab)),
   syncs: lab => step('two syncs of `helm template`', () => syncs(lab)),
   reinstall: lab => step('reinstall, and install from a snapshot', () => reinstall(lab)),
   simulator: lab => step("the simulator's Job", () => simulator(lab)),
@@ -132,16 +132,18 @@ async function bootstrapOnce(lab: Lab): Promise<void> {
 
 async function upgrade(lab: Lab): Promise<void> {
   const release = await Release.inNewNamespace(lab, 'upgrade');
-  await step('install 0.3', () => release.install(example('release-0.3.yaml')));
-  assert.match(await release.kontiki('--version'), /^kontiki 0\.1\.0/);
+  await step('install the last release', () =>
+    release.install('--set=image.tag=released,autoMembers=false,autoRepair=false'),
+  );
+  assert.ok(!(await release.kontiki('--version')).includes(packageJson().version));
   await release.helm('test');
   const writes = await release.startWriter();
-  await writes.during('upgrade from 0.3', async () => {
+  await writes.during('upgrade from the last release', async () => {
     await release.upgrade(`image.tag=${packageJson().version}`);
     await release.healthy();
     await release.kontiki('upgrade', '--finish', '--timeout=60s');
   });
-  await writes.during('turn the new features on', async () => {
+  await writes.during('turn automatic membership and repair on', async () => {
     await assert.rejects(release.upgrade('autoMembers=true', 'replicas=5'), /upgrade of its own/);
     await release.upgrade('autoMembers=true', 'autoRepair=true');
     await release.healthy();

@@ -37,7 +37,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 
 {{/*
 The StatefulSet's selector, which is immutable. All clusters of a release share it. That does not confuse their
-StatefulSets, which also go by the pods' names and owners. Other objects use one of the two selectors below.
+StatefulSets, which also go by the pods' names and owners. Other objects use kontiki.memberLabels.
 */}}
 {{- define "kontiki.selector" -}}
 {{ include "kontiki.releaseLabels" . }}
@@ -56,24 +56,17 @@ app.kubernetes.io/component: server
 {{- toJson $pods -}}
 {{- end -}}
 
-{{/* A label selector for this cluster's members, including pods that the chart 0.4 has created. */}}
-{{- define "kontiki.memberSelector" -}}
-matchLabels:
-  {{- include "kontiki.selector" . | nindent 2 }}
-{{- if include "kontiki.isSubchart" . }}
-matchExpressions:
-  - key: statefulset.kubernetes.io/pod-name
-    operator: In
-    values: {{ include "kontiki.possiblePods" . }}
-{{- end }}
-{{- end -}}
-
-{{/* The members' labels, and the selector of Services, which take no expressions. See hooks/label.yaml. */}}
+{{/* The members' labels, by which other objects select them. */}}
 {{- define "kontiki.memberLabels" -}}
 {{ include "kontiki.selector" . }}
 {{- if include "kontiki.isSubchart" . }}
 kontiki/cluster: {{ include "kontiki.name" . | quote }}
 {{- end }}
+{{- end -}}
+
+{{- define "kontiki.memberSelector" -}}
+matchLabels:
+  {{- include "kontiki.memberLabels" . | nindent 2 }}
 {{- end -}}
 
 {{- define "kontiki.labels" -}}
@@ -132,7 +125,7 @@ labels:
 {{- divf (mul (add1 .Values.backup.keep) .Values.quotaBytes 6) 5 1073741824 | ceil | int64 }}Gi
 {{- end -}}
 
-{{/* A claim can't always grow, so it keeps its size. Under `helm template` one may exist with the default of 0.4. */}}
+{{/* A claim can't always grow, so it keeps its size. Under `helm template` one may exist with the size below. */}}
 {{- define "kontiki.backupSize" -}}
 {{- $claim := include "kontiki.lookup" (list . "v1" "PersistentVolumeClaim" (include "kontiki.backupClaim" .)) | fromJson -}}
 {{- if .Values.backup.size }}{{ .Values.backup.size }}

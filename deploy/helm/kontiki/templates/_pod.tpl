@@ -94,7 +94,6 @@
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # These settings are variables, because an older image would refuse the flags.
             - name: KONTIKI_PEER_SCOPE
               value: {{ printf "%s/%s" .Release.Namespace .Release.Name | quote }}
             {{- if .Values.auth.enabled }}

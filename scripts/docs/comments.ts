@@ -32,6 +32,6 @@ function declarationIn(file: string, name: string): ts.Statement {
 function row(name: string, source: string): Row {
   const comment = /\/\*\*(.*?)\*\//s.exec(source)?.[1];
   if (comment === undefined) throw new Error(`${name} needs a doc comment: the manual shows it`);
-  const text = comment.replace(/\s*\n\s*\*?\s*/g, ' ').replace('@deprecated', 'Deprecated.');
+  const text = comment.replace(/\s*\n\s*\*?\s*/g, ' ');
   return [`\`${name}\``, text.trim()];
 }

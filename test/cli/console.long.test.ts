@@ -126,14 +126,6 @@ test('an address that is no console is reported, and a redirect is not followed'
     expect(await runHere(args)).toMatchObject({ code: 64 });
 });
 
-test('a history is found at a service of 0.4, which ignores the name', async () => {
-  const rows = ['a', 'b'].map(name => ({ name, history: [{ key: name }] }));
-  const answer = { schema: 'kontiki.console/1', reads: ['schedules'], rows, total: 2 };
-  using old = await listen((_, response) => response.end(JSON.stringify(answer)));
-  const json = await stdoutOf('schedules', 'history', 'b', '--url', old.url, '-o', 'json');
-  expect(JSON.parse(json).rows).toEqual([{ key: 'b' }]);
-});
-
 test('an action whose answer is lost has an unknown outcome', async () => {
   const session = JSON.stringify({ schema: 'kontiki.console/1', reads: ['schedules'] });
   using broken = await listen((request, response) =>

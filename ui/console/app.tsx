@@ -124,8 +124,7 @@ function Tools({ session }: { readonly session: Session | null }): JSX.Element {
 /** The health, except that a cluster which takes no writes stands out from other degraded ones. */
 function levelOf({ health, state }: ClusterReport): keyof typeof MARKS {
   if (state === 'impaired' || state === 'unavailable') return state;
-  // A member of 0.4 behind the same address reports no health.
-  return health ?? (state === 'healthy' ? state : 'degraded');
+  return health;
 }
 
 function Summary(props: { cluster: Polled<ClusterReport>; isLarge: boolean }): JSX.Element {

@@ -86,15 +86,12 @@ function list(this: CliContext, flags: ConsoleFlags): Promise<void> {
 
 function history(this: CliContext, flags: ConsoleFlags, name: string): Promise<void> {
   return withSchedules(this, flags, async connection => {
-    // A service of 0.4 ignores the name, and lists its first schedules.
     const listing = await connection.read('schedules', { name });
     const rows = listing.rows.find(row => row.name === name)?.history;
     if (rows !== undefined)
       return printListing(connection, { ...listing, rows, total: rows.length }, RUNS);
-    const among =
-      listing.total > listing.rows.length ? ` among the first ${listing.rows.length}` : '';
     throw new CliError({
-      headline: `There is no schedule ${printable(name)}${among}.`,
+      headline: `There is no schedule ${printable(name)}.`,
       details: [['next', [`kontiki schedules list --url ${shellWord(connection.url)}`]]],
       exitCode: ExitCode.NOT_FOUND,
     });

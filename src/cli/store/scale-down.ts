@@ -139,7 +139,7 @@ function leaderAddress(session: Session, seen: readonly Seen[]): string {
   );
 }
 
-/** An older release does not know the call, and adds no member by itself. */
+/** etcd does not know the call, and adds no member by itself. */
 async function declare(
   session: Session,
   client: EtcdClient,

@@ -1,5 +1,5 @@
-// Reads the field `errors` of a status. Its texts are part of etcd's API, and the only report that etcd and releases
-// before 0.4 give of their problems.
+// Reads the field `errors` of a status. Its texts are part of etcd's API, and the only report that etcd gives of
+// its problems.
 
 import type { LocalProblem } from '../../core/base/member-status.ts';
 import { etcdErrors } from '../../etcd/api/errors.ts';

@@ -51,8 +51,6 @@ export type ErrorCode =
   | 'MEMBER_NOT_FOUND'
   /** This node was removed from its cluster and has ended. To come back it needs an empty data directory. */
   | 'REMOVED'
-  /** @deprecated No call fails with it: `health()` reports a disk that does not answer. */
-  | 'STORAGE_STALLED'
   /** The disk is full, and the node has stopped. Make room and start it again. */
   | 'STORAGE_FULL'
   /** A read, write or sync failed, and the node has stopped. Check the disk and start it again. */

@@ -157,15 +157,6 @@ test('close() waits for a run with drainMs, which can still use the client', asy
   expect(await outcomesOf('drained', 1)).toEqual(['done']);
 }, 90_000);
 
-test('a change is refused while a client of release 0.3 campaigns for the schedule', async () => {
-  await using _job = here.schedule('shared', RARELY, () => {});
-  await defined('shared');
-  await there.put('schedules/shared/1f', 'host/123');
-  await expect(there.schedules.pause('shared')).rejects.toThrow('release 0.3');
-  await there.delete('schedules/shared/1f');
-  await there.schedules.pause('shared');
-}, 90_000);
-
 test('with drainMs, stop() does not wait for a function that ignores its signal', async () => {
   let finish: (() => void) | undefined;
   const work = () => new Promise<void>(resolve => (finish = resolve));

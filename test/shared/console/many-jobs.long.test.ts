@@ -1,11 +1,8 @@
 // The console's API, page and commands with 10,000 failing jobs.
 
-import { spawn } from 'node:child_process';
-import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { JobPage } from '../../../src/shared/console/api.ts';
 import { runHere } from '../../cli/program.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
 import { expectAccessible, follow, hasBrowser, press, shows, useBrowser } from './browser.ts';
 import { ERROR, type ManyJobs, manyJobs } from './many-jobs.ts';
 
@@ -79,27 +76,11 @@ test('long names make shorter pages', async () => {
   expect(await namesOnAllPages({ search: 'billing' }, other)).toEqual(names.sort());
 });
 
-test.runIf(hasHistory())(
-  'the command line gets any history, and that of 0.4 those of 1,000 problems',
-  async () => {
-    const history = (name: string) => [
-      'schedules',
-      'history',
-      name,
-      '--url',
-      service.url,
-      '--timeout',
-      '60s',
-      '-o',
-      'json',
-    ];
-    const whole = { total: 10, rows: Array(10).fill({ error: ERROR }) };
-    expect(JSON.parse((await runHere(history('sync 9999'))).stdout)).toMatchObject(whole);
-    const main = await buildReleased('de3bbbd', 'cli/main');
-    const { stdout } = spawn(process.execPath, [main, ...history('sync 0998')]);
-    expect(JSON.parse(await text(stdout))).toMatchObject(whole);
-  },
-);
+test('the command line gets any history', async () => {
+  const flags = ['--url', service.url, '--timeout', '60s', '-o', 'json'];
+  const { stdout } = await runHere(['schedules', 'history', 'sync 9999', ...flags]);
+  expect(JSON.parse(stdout)).toMatchObject({ total: 10, rows: Array(10).fill({ error: ERROR }) });
+});
 
 test.runIf(hasBrowser)(
   'a group of problems leads to its jobs, whose times name their zone',

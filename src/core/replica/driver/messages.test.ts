@@ -153,8 +153,8 @@ test('the calls become these inputs of the core', async () => {
   const { clock, core, driver } = await scriptedDriver({ raft: { entryBytesMax: 1 } });
   const [data, none] = [encode('a'), encode('')];
   const meta = { last: ORIGIN, config: VOTERS, configIndex: 0 };
-  driver.tell(data);
-  driver.found(VOTERS, data);
+  driver.proposeAsLeader(data);
+  driver.bootstrap(VOTERS, data);
   driver.bootstrapFrom(meta);
   driver.useMark(7);
   driver.quarantine(true);

@@ -1,8 +1,5 @@
 // The state of one schedule in the store: a ScheduleTable with that one schedule, as the value of `schedules/NAME`.
 // Commands are applied locally and written back with compare-and-swap.
-//
-// Clients of release 0.3 share these keys. They keep the properties that they do not know, but they overwrite the key
-// without reading it again for as long as they are elected.
 
 import type { ScheduleCommand } from '../../../shared/coordination/schedules/commands.ts';
 import { SCHEDULES, ScheduleTable } from '../../../shared/coordination/schedules/schedule-table.ts';

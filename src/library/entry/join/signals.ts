@@ -125,10 +125,9 @@ async function close(joined: Joined): Promise<void> {
   const done = new AbortController();
   const { requestsMs = REQUESTS_MS_MAX } = joined;
   const limit = node.drainJobs().then(() => pause(requestsMs, null, { signal: done.signal }));
-  // The node may belong to a copy of the package before 0.10, which drains no locks.
-  node.beginLockDrain?.(joined.hasDefaultDrain);
+  node.beginLockDrain(joined.hasDefaultDrain);
   await Promise.race([Promise.allSettled(joined.closers.map(async run => run())), limit]);
-  await node.finishLockDrain?.();
+  await node.finishLockDrain();
   // A disconnected worker ends only when it has no timers.
   done.abort();
   await node.close();

@@ -107,7 +107,6 @@ export class SharedMap<T> {
     return new Pace(this.#store.clock, ENTRIES_PER_TURN);
   }
 
-  /** Only warns: programs written for release 0.2 may pass other options. */
   #checkedOptions(options: CallOptions, names: readonly string[] = OPTIONS): CallOptions {
     warnOfUnknown(options, names, 'a map call', text => this.#store.warn?.(text));
     return options;

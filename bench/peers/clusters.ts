@@ -28,7 +28,13 @@ export async function startInstances(
 ): Promise<Worker[]> {
   const instances = await addresses(count);
   const start = (address: string) =>
-    testbed.startWorker('./kontiki.mjs', { library, instances, address, voters: 3 });
+    testbed.startWorker('./kontiki.mjs', {
+      library,
+      instances,
+      address,
+      voters: 3,
+      stateOnEveryInstance: false,
+    });
   return Promise.all(instances.map(start));
 }
 

@@ -94,8 +94,8 @@ export interface CheckpointSettings {
   /** postgresStore(pool), backupDirectory(path), or your own. */
   readonly store: CheckpointStore;
   /**
-   * Recommended, and needed for the journal. While the store is down, no cluster starts and a single instance stops working, so that a failing store
-   * causes no split brain. A peer connection that is reset, as by a service mesh, counts as refused. Default false.
+   * Needed for the journal. While the store is down, no cluster starts and a single instance stops working, so that a failing store
+   * causes no split brain. A peer connection that is reset, as by a service mesh, counts as refused. A store without a lease needs false. Default true.
    */
   readonly requireLease?: boolean;
   /** The duration of the lease, from 1000 to 600,000. Each lease call of the store must finish within a quarter of it. Default 10,000. */

@@ -1,6 +1,7 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import {
+  backupDirectory,
   createNode,
   dnsInstances,
   fileStorage,
@@ -67,6 +68,7 @@ test.each([
     { machine: { apply() {}, snapshot() {}, restore() {}, commandVersion: 1.5 } },
     'positive integer',
   ],
+  [{ checkpoint: { store: { save() {}, load() {} } } }, 'checkpoint.requireLease: false'],
   [{ voters: 4 }, '3 or 5'],
   [{ foundersMin: '3' }, 'must be a number'],
   [{ zones: 'a' }, 'Did you mean zone?'],
@@ -77,6 +79,18 @@ test.each([
     code: 'INVALID_OPTION',
     message: expect.stringContaining(text),
   });
+});
+
+test('a store without a lease works with requireLease: false, and a warning', async () => {
+  const { save, load } = backupDirectory(folder());
+  const warnings: string[] = [];
+  await using node = await createNode({
+    ...{ instances: localInstances(folder()), transport: tcpTransport() },
+    checkpoint: { store: { save, load }, requireLease: false },
+    logger: { warn: text => void warnings.push(text) },
+  });
+  await node.ready;
+  expect(warnings).toContainEqual(expect.stringContaining('can then start a second cluster'));
 });
 
 test('a node waits for the directory of one that is about to end, and says so', async () => {

@@ -48,6 +48,7 @@ export class Service implements AsyncDisposable {
         instances: async () => addresses.slice(0, Math.max(VOTERS, started)),
         address: addresses[i]!,
         voters: VOTERS,
+        stateOnEveryInstance: false,
         electionMs,
         transport: tcpTransport({ listen: listeners[i]!, secret: 'the secret of this service' }),
         logger: { info: write, warn: write, error: write },

@@ -52,13 +52,13 @@ export interface InstanceOptions<M extends AnyStateMachine>
   readonly voters?: 3 | 5;
   /**
    * Any number of instances works, also one or two: a single instance may bootstrap a cluster, and a voter whose address
-   * refuses connections counts as dead at once. Use it with `checkpoint.requireLease`: otherwise a proxy or firewall that
+   * refuses connections counts as dead at once. Use it with `checkpoint`: without a lease, a proxy or firewall that
    * rejects connections can cause a split brain. Default false.
    */
   readonly anyReplicaCount?: boolean;
   /** A store that keeps the state while no instance runs, and whose lease lets only one cluster run. */
   readonly checkpoint?: CheckpointSettings;
-  /** No instance is a guest, so localRead() and changes() work on each once it is ready. Default false. */
+  /** With false, only the voters and one spare keep the state. The others are guests, on which localRead() and changes() fail. Default true. */
   readonly stateOnEveryInstance?: boolean;
   /** The number of instances needed to bootstrap a cluster. Default 3; 1 with `anyReplicaCount` or localInstances(). */
   readonly foundersMin?: number;

@@ -12,6 +12,7 @@ import { MemoryNetwork } from '../../../core/transport/memory.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import { nodeSurroundings, systemSurroundings } from '../../node/open/system-surroundings.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
+import { withSafeDefaults } from '../base/defaults.ts';
 import { checkInstanceOptions, type InstanceOptions } from '../base/options.ts';
 import { Discovery } from '../peers/discovery.ts';
 import { openClient } from './open-client.ts';
@@ -37,10 +38,11 @@ export async function openSystemInstance<M extends AnyStateMachine>({
   if (typeof waitForAddress !== 'boolean')
     throw wrongValue('waitForAddress', waitForAddress, 'true or false');
   if (given.role === 'client') return openClient(given, nodeSurroundings());
+  const chosen = withSafeDefaults(given);
   if (given.checkpoint !== undefined) await checkStoreCanWork(given.checkpoint.store, signal);
   warnOfRisk(given);
   const search = new AddressSearch(given);
-  const options = { ...given, transport: search.transport };
+  const options = { ...chosen, transport: search.transport };
   if (!waitForAddress && search.mayTakeLong) return openUnlisted(options, search);
   const places = await search.waitUntilListed(UNLISTED_MS_MAX, signal);
   return openInstance(options, places, nodeSurroundings());

@@ -6,7 +6,7 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import { pause } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
-import { optionsWithStore } from '../../../library/instances/base/with-store.ts';
+import { optionsWithStore } from '../../../library/instances/base/defaults.ts';
 import { noMachine } from '../../../library/node/interfaces/no-machine.ts';
 import type { AnyStateMachine } from '../../../library/node/interfaces/state-machine.ts';
 import type { KontikiNode } from '../../../library/node/runtime/node.ts';

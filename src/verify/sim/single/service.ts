@@ -1,7 +1,7 @@
 // One fault in a healthy service of one, two, three or five instances, with the options that joinCluster() chooses for a
 // store. Nothing acknowledged may be lost, and the outage is bounded by the table in docs/guide/failures.md.
 
-import { optionsWithStore } from '../../../library/instances/base/with-store.ts';
+import { optionsWithStore } from '../../../library/instances/base/defaults.ts';
 import { isHeld } from '../../../shared/coordination/locks/lock.ts';
 import { createPlatform, episodeStats } from '../instances/instances-run.ts';
 import { MemoryJournal } from '../instances/memory-journal.ts';

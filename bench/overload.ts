@@ -9,7 +9,7 @@ import type { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { THIS_BUILD } from './peers/clusters.ts';
-import { chosen, requireLinux, requireNode } from './peers/set-up.ts';
+import { chosen, requireLinux } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { Testbed } from './peers/testbed.ts';
 import { describeMachine, positive } from './versus/table.ts';
@@ -42,7 +42,6 @@ const { values } = parseArgs({
   },
 });
 requireLinux();
-requireNode('24.16', 'kontiki/sqlite');
 const seconds = positive('seconds', values.seconds);
 const usesHttp2 = chosen('http', values.http, ['1', '2'])[0] === '2';
 const timeoutMs =

@@ -7,7 +7,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { installIn, PRISMA_VERSION, runTool } from '../test/library/sqlite/orms/packages.ts';
-import { requireNode } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { Testbed } from './peers/testbed.ts';
 import { describeMachine, type Figures, type Pair, positive, tableOf } from './versus/table.ts';
@@ -30,7 +29,6 @@ model Item {
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '3' }, seconds: { type: 'string', default: '3' } },
 });
-requireNode('24.16', 'kontiki/sqlite');
 const rounds = positive('rounds', values.rounds);
 const seconds = positive('seconds', values.seconds);
 console.log(describeMachine());

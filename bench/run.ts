@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { Launchers, until } from '../test/library/run/launchers.ts';
 import { freePorts } from '../test/support/process-ports.ts';
 import { requirePostgres, startPostgres } from './peers/servers.ts';
-import { requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
+import { requireLinux, requirePackage } from './peers/set-up.ts';
 import { quorumOf } from './peers/sqlite/postgres-quorum.ts';
 import { Testbed } from './peers/testbed.ts';
 import { measureLarge } from './run/large.ts';
@@ -100,7 +100,6 @@ async function compare(): Promise<void> {
 }
 
 requireLinux();
-requireNode('24.16', 'kontiki run');
 if (values.large === undefined) await compare();
 else {
   console.log('| | time | memory of a launcher | WAL | stored pages |\n|---|--:|--:|--:|--:|');

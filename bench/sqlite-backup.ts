@@ -6,7 +6,7 @@ import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { until } from '../test/support/process-wait.ts';
-import { requireLinux, requireNode } from './peers/set-up.ts';
+import { requireLinux } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { Testbed } from './peers/testbed.ts';
 import { median, positive } from './versus/table.ts';
@@ -20,7 +20,6 @@ const { values } = parseArgs({
   },
 });
 requireLinux();
-requireNode('24.16', 'kontiki/sqlite');
 if (values.only !== 'replay')
   await compareWrites(positive('rounds', values.rounds), positive('writes', values.writes));
 if (values.only !== 'writes') await replay(positive('replayed', values.replayed));

@@ -7,7 +7,7 @@ import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { sqlite } from '../src/library/sqlite/native.ts';
-import { requireLinux, requireNode } from './peers/set-up.ts';
+import { requireLinux } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { Testbed } from './peers/testbed.ts';
 import { positive } from './versus/table.ts';
@@ -27,7 +27,6 @@ const { values } = parseArgs({
   },
 });
 requireLinux();
-requireNode('24.16', 'kontiki/sqlite');
 const batches = positive('batches', values.batches);
 const gigabytes = positive('gigabytes', values.gigabytes);
 console.log(`Node ${process.version}, ${cpus().length} cores, load ${loadavg()[0]}\n`);

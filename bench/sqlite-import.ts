@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { sqlite } from '../src/library/sqlite/native.ts';
 import { until } from '../test/support/process-wait.ts';
-import { requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
+import { requireLinux, requirePackage } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { Testbed } from './peers/testbed.ts';
 import { positive } from './versus/table.ts';
@@ -22,7 +22,6 @@ const { values } = parseArgs({
   options: { gigabytes: { type: 'string', default: '2' }, only: { type: 'string' } },
 });
 requireLinux();
-requireNode('24.16', 'kontiki/sqlite');
 requirePackage('drizzle-orm');
 // Two rows fill a page.
 const rows = Math.ceil((positive('gigabytes', values.gigabytes) * 1e9) / 2048);

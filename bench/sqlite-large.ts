@@ -8,7 +8,7 @@ import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { pause, until } from '../test/support/process-wait.ts';
-import { requireLinux, requireNode } from './peers/set-up.ts';
+import { requireLinux } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { Testbed } from './peers/testbed.ts';
 import { positive } from './versus/table.ts';
@@ -18,7 +18,6 @@ const WAIT_MS = 900_000;
 
 const { values } = parseArgs({ options: { gigabytes: { type: 'string', default: '2' } } });
 requireLinux();
-requireNode('24.16', 'kontiki/sqlite');
 const bytes = 1e9 * positive('gigabytes', values.gigabytes);
 console.log(`Node ${process.version}, ${cpus().length} cores, load ${loadavg()[0]}\n`);
 console.log(

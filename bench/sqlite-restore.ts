@@ -18,13 +18,11 @@ import { backupBucket } from '../src/library/stores/s3.ts';
 import { startMinio } from '../test/support/minio.ts';
 import { removeDirectory, temporaryDirectory } from '../test/support/process-ports.ts';
 import { until } from '../test/support/process-wait.ts';
-import { requireNode } from './peers/set-up.ts';
 import { positive } from './versus/table.ts';
 
 const UPLOADS_AT_ONCE = 16;
 
 const { values } = parseArgs({ options: { segments: { type: 'string', default: '28800' } } });
-requireNode('24.16', 'kontiki/sqlite');
 const root = temporaryDirectory();
 try {
   await measure(positive('segments', values.segments));

@@ -7,7 +7,7 @@
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { requirePostgres, startPostgres } from './peers/servers.ts';
-import { requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
+import { requireLinux, requirePackage } from './peers/set-up.ts';
 import { DRIZZLE_ROWS } from './peers/sqlite/drizzle-rows.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { quorumOf } from './peers/sqlite/postgres-quorum.ts';
@@ -34,7 +34,6 @@ const { values } = parseArgs({
   },
 });
 requireLinux();
-requireNode('24.16', 'kontiki/sqlite');
 const seconds = positive('seconds', values.seconds);
 const warmUpSeconds = positive('warm-up', values['warm-up']);
 console.log(`${requirePostgres()}, ${requirePackage('pg')}`);

@@ -6,7 +6,7 @@
 import { parseArgs } from 'node:util';
 import { startJoined, THIS_BUILD, workerWith } from './peers/clusters.ts';
 import { requirePostgres, startPostgres } from './peers/servers.ts';
-import { requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
+import { requireLinux, requirePackage } from './peers/set-up.ts';
 import { Testbed } from './peers/testbed.ts';
 import type { Worker } from './peers/worker.ts';
 import { type Figures, pairedRounds, positive, tableOf } from './versus/table.ts';
@@ -24,7 +24,6 @@ const { values } = parseArgs({
   },
 });
 requireLinux();
-requireNode('22.12', 'pg-boss');
 const count = positive('rounds', values.rounds);
 const replicas = Math.ceil(positive('replicas', values.replicas));
 console.log(`${requirePostgres()}, ${requirePackage('pg-boss')}; replicas of Kontiki: ${replicas}`);

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { pause } from '../test/support/process-wait.ts';
 import { THIS_BUILD } from './peers/clusters.ts';
-import { chosen, otherBuild, requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
+import { chosen, otherBuild, requireLinux, requirePackage } from './peers/set-up.ts';
 import { DRIZZLE_ROWS } from './peers/sqlite/drizzle-rows.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { Testbed } from './peers/testbed.ts';
@@ -51,7 +51,6 @@ const { values } = parseArgs({
   },
 });
 requireLinux();
-requireNode('24.16', 'kontiki/sqlite');
 const other = otherBuild(values.peer, []);
 const rounds = positive('rounds', values.rounds);
 const turns = positive('turns', values.turns);

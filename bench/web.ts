@@ -12,7 +12,7 @@ import { seededRandom } from '../src/verify/testing/virtual-clock.ts';
 import { THIS_BUILD } from './peers/clusters.ts';
 import { DIRECT, delayedRoute, type Route } from './peers/routes.ts';
 import { requirePostgres, startPostgres } from './peers/servers.ts';
-import { chosen, otherBuild, requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
+import { chosen, otherBuild, requireLinux, requirePackage } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { quorumOf } from './peers/sqlite/postgres-quorum.ts';
 import { Testbed } from './peers/testbed.ts';
@@ -83,7 +83,6 @@ const { values } = parseArgs({
   },
 });
 requireLinux();
-requireNode('24.16', 'kontiki/sqlite');
 const seconds = positive('seconds', values.seconds);
 const rate = positive('rate', values.rate);
 const rounds = positive('rounds', values.rounds);

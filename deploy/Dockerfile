@@ -1,7 +1,7 @@
 # The server and its command line. In the root of a clone:
 #   docker build -f deploy/Dockerfile -t kontiki:0.13.0 .
 # Every RUN step is in the first stage, on the builder's platform, so `--platform linux/arm64` needs no emulation.
-FROM --platform=$BUILDPLATFORM node:24-slim AS build
+FROM --platform=$BUILDPLATFORM node:26-slim AS build
 WORKDIR /source
 COPY package.json package-lock.json ./
 # Not `npm ci`, which insists on a lock entry for the optional packages of every platform. The versions are the locked ones.
@@ -24,7 +24,7 @@ RUN cp -r /source/package.json /source/package-lock.json /source/LICENSE /source
  && ln -s /opt/kontiki/dist/cli/main.js /image/usr/local/bin/kontiki \
  && install -d -o 1000 -g 1000 /image/data /image/backups
 
-FROM node:24-slim
+FROM node:26-slim
 LABEL org.opencontainers.image.title="Kontiki" \
       org.opencontainers.image.description="A replicated key-value store with the etcd v3 API" \
       org.opencontainers.image.licenses="Apache-2.0"

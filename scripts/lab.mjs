@@ -1,4 +1,4 @@
-// `npm run lab`: bundles lab/command and runs it. Unlike the sources, a bundle runs on every supported Node.
+// `npm run lab`: bundles lab/command and runs it.
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -14,7 +14,7 @@ export const TSC = join(root, 'node_modules/@typescript/native/bin/tsc');
 const NODE_MIN = packageJson().engines.node.replace('>=', '');
 if (process.versions.node.localeCompare(NODE_MIN, 'en', { numeric: true }) < 0) {
   console.error(
-    `Kontiki needs Node ${NODE_MIN} or newer, but this is Node ${process.versions.node}. Install it from https://nodejs.org.`,
+    `Kontiki needs Node ${NODE_MIN} or newer, but this is Node ${process.versions.node}. Upgrade Node, and run the command again.`,
   );
   process.exit(1);
 }

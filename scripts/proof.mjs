@@ -11,7 +11,7 @@ const lineOf = ([name, steps]) =>
   `${optional.includes(name) ? '*' : ' '} ${name.padEnd(14)}${Object.keys(steps).join(', ')}`;
 const USAGE = `npm run proof -- [PART or STEP ...] [--night]
 Runs the checks that are too long for CI: the named ones, or all parts without a star.
-  --night  include the parts with a star, try all installers and Nodes, and run seeds and faults for hours
+  --night  include the parts with a star, try all installers, and run seeds and faults for hours
 
 ${parts.map(lineOf).join('\n')}`;
 answerHelp(USAGE);

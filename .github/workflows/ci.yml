@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 60
     # .ci/run installs Debian's packages as root. The init process reaps the processes that tests kill.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v7
@@ -50,7 +50,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: npm run audit
 
   # The jobs below have not run yet, so a release skips them. Remove each `if` once its job has passed.
@@ -64,7 +64,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: npm test
 
   # Windows supports neither the build scripts nor the server, so it tests the library from a tarball.
@@ -78,7 +78,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: |
           npm pack
           cp .github/library-smoke.mjs .
@@ -100,7 +100,7 @@ jobs:
           name: tarball
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - shell: bash
         run: |
           echo '{}' >package.json

@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       # Each run has a million seeds of its own. A failure prints the command that replays it.
       - run: |
           first=$((GITHUB_RUN_NUMBER * 1000000))

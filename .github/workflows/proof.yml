@@ -42,7 +42,7 @@ jobs:
         part: ${{ fromJSON(needs.names.outputs.parts) }}
     # Some parts mount file systems, or run containers in namespaces of their own.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     steps:
       - uses: actions/checkout@v7

@@ -62,14 +62,14 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       # Provenance requires the package to name the repository that has built it.
       - run: |
           home="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
           npm pkg set repository.type=git "repository.url=git+$home.git" "homepage=$home#readme" "bugs.url=$home/issues"
           npm pack
       # Publishing a tarball skips prepublishOnly, whose checks have just passed.
-      # Trusted publishing: npm 11.5.1 or newer, which Node 24 includes, signs in with this job's OIDC token.
+      # Trusted publishing: npm 11.5.1 or newer, which Node 26 includes, signs in with this job's OIDC token.
       # A package's first version is published by hand, so the version may exist already.
       - run: |
           release=$(jq -r '.name + "@" + .version' package.json)
@@ -150,7 +150,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - id: pages
         uses: actions/configure-pages@v6
       - run: |

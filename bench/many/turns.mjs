@@ -19,8 +19,7 @@ export function longestTurn() {
   return pause(20, longest);
 }
 
-/** Node.js 20 does not tell the processor time of a thread. */
 function moment() {
-  const { user = 0, system = 0 } = process.threadCpuUsage?.() ?? {};
+  const { user, system } = process.threadCpuUsage();
   return { ms: performance.now(), cpuMs: (user + system) / 1000 };
 }

@@ -27,11 +27,6 @@ export function requireLinux(): void {
   if (process.platform !== 'linux') fail(UNAVAILABLE, 'This benchmark needs Linux, to read /proc.');
 }
 
-export function requireNode(oldest: string, peer: string): void {
-  if (process.versions.node.localeCompare(oldest, 'en', { numeric: true }) < 0)
-    fail(UNAVAILABLE, `${peer} needs Node ${oldest} or newer. Choose other peers with --peer.`);
-}
-
 export function programVersion(program: string | undefined, debianPackage: string): string {
   const output = program && spawnSync(program, ['--version'], { encoding: 'utf8' }).stdout;
   return (

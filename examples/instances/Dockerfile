@@ -1,7 +1,7 @@
 # In a copy of this folder, with the tarball that `npm pack` makes in a clone of Kontiki:
 #   npm install --prefix . fastify ./kontiki-0.13.0.tgz
 #   docker build -t orders:1 .
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /app
 COPY node_modules node_modules
 COPY server.mjs ./

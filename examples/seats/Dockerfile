@@ -1,7 +1,7 @@
 # In a copy of this folder, with the tarball that `npm pack` makes in a clone of Kontiki:
 #   npm install --prefix . express drizzle-orm @libsql/client @aws-sdk/client-s3 ./kontiki-0.13.0.tgz
 #   docker build -t seats:1 .
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /app
 COPY node_modules node_modules
 COPY drizzle drizzle

@@ -1,4 +1,4 @@
-// One process of a booking service on replicated SQLite. Needs Node 24.16 or newer.
+// One process of a booking service on replicated SQLite.
 // start-three.mjs runs three, and so does the Helm chart with values.yaml. ../README.md has the steps.
 
 import { createServer } from 'node:http';

@@ -78,7 +78,7 @@ const NUMBERED_SEEDS = [
   '--plan instances --seeds 1-2000',
 ];
 
-/** Long series of seeds, the tests of the tests, and further releases of Node. Only `--night` runs them unasked. */
+/** Long series of seeds, and the tests of the tests. Only `--night` runs them unasked. */
 export const NIGHTLY_PARTS = {
   'more-seeds': {
     'numbered-seeds': step(300, ...NUMBERED_SEEDS.map(sim)),
@@ -107,15 +107,12 @@ export const NIGHTLY_PARTS = {
     'storage-mutants': step(60, node('test/verify/mutation/measure.ts', 'storage')),
     coverage: step(60, tsx('scripts/sim-coverage.ts', '--seeds', '1-200')),
   },
-  'more-nodes': {
-    'oldest-node': step(45, node('test/platforms/oldest-node.mjs')),
-  },
 };
 
 /**
  * The parts before a release.
  *
- * @param {boolean} isNight whether the steps without a natural end run for longer, and with all installers and Nodes
+ * @param {boolean} isNight whether the steps without a natural end run for longer, and with all installers
  * @returns {Record<string, Record<string, Step>>}
  */
 export function proofParts(isNight) {
@@ -124,7 +121,7 @@ export function proofParts(isNight) {
     : { minutes: 2, clientSeconds: 30, chaosRounds: 1, fuzzRounds: 20 };
   const unexplored = ['--stack core', '--stack kv', '--stack node', '--plan all'];
   const packageVariables = isNight
-    ? { KONTIKI_NIGHT: '1', KONTIKI_INSTALLERS: 'npm@10,npm@11,npm@12,pnpm@10,yarn@1' }
+    ? { KONTIKI_NIGHT: '1', KONTIKI_INSTALLERS: 'npm@11,npm@12,pnpm@10,yarn@1' }
     : {};
   return {
     releases: { 'compat-tests': step(60, ...testsOf('compat')) },
@@ -195,7 +192,7 @@ export function proofParts(isNight) {
       ),
       frameworks: step(45, platform('frameworks')),
       'node-versions': step(15, node('test/platforms/node-versions.mjs')),
-      newcomer: step(45, node('test/platforms/newcomer.mjs', ...(isNight ? [] : ['20.19.0/10']))),
+      newcomer: step(45, node('test/platforms/newcomer.mjs', ...(isNight ? [] : ['26.1.0/11']))),
       site: step(15, node('scripts/site.mjs')),
     },
   };

@@ -1,6 +1,6 @@
 // `npm run proof -- newcomer`: `npm start` and `npm test` on each supported release of Node and npm. They run in a fresh
 // copy without git history, in a path with a space, as a user who is not root, without the optional programs, and while
-// all cores are busy. Arguments replace the pairs of Node and npm: `node test/platforms/newcomer.mjs 22/10 24/12`.
+// all cores are busy. Arguments replace the pairs of Node and npm: `node test/platforms/newcomer.mjs 26/11 26/12`.
 
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,7 +21,7 @@ import { Worker } from 'node:worker_threads';
 import { root } from '../../scripts/lib.mjs';
 import { fetchNode, fetchNpm } from '../support/fetch-tools.mjs';
 
-const PAIRS = ['20.19.0/10', '22/11', '24/12', '26/12'];
+const PAIRS = ['26.1.0/11', '26/12'];
 /** All that the copy finds in PATH, beside Node and npm. Every Unix system has these. */
 const BASIC_PROGRAMS = [
   'sh',

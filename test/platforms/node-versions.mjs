@@ -1,7 +1,8 @@
-// `npm run proof -- node-versions`: fetches the oldest supported release of Node and the newest of each later
-// long-term line from npm, and has each run the same sample of seeds and a small cluster. A seed must
+// `npm run proof -- node-versions`: fetches the oldest and the newest supported release of Node
+// from npm, and has each run the same sample of seeds and a small cluster. A seed must
 // give the same hash on all of them: chance, rounding and the order of promises are the language's,
-// never an engine's. Arguments replace the releases: `node test/platforms/node-versions.mjs 22 24.1.0`.
+// never an engine's. Older releases must be refused with advice. Arguments replace the supported releases:
+// `node test/platforms/node-versions.mjs 26.4.0`.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -11,7 +12,8 @@ import { pathToFileURL } from 'node:url';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/lib.mjs';
 import { fetchNode } from '../support/fetch-tools.mjs';
 
-const RELEASES = ['20.19.0', '22', '24', '26'];
+const RELEASES = ['26.1.0', '26'];
+const TOO_OLD = ['20', '24'];
 const SEEDS = { core: 24, kv: 8, node: 8, production: 6 };
 const TUNING_TEST = ['run', '--root', root, 'src/cli/serve/gc-tuning.test.ts'];
 const BASE_PORT = 24790;
@@ -46,6 +48,11 @@ try {
       `${version}: ${differing ?? `${expected.length} seeds agree`}, ${served ?? 'a cluster serves'}`,
     );
   }
+  for (const release of TOO_OLD) {
+    const unclear = unclearRefusals(fetchNode(release, dir));
+    failures += unclear.length;
+    console.log(`Node ${release}: ${unclear.join('\n') || 'refused with advice'}`);
+  }
 } finally {
   rmSync(dir, { recursive: true, force: true });
 }
@@ -53,6 +60,17 @@ process.exitCode = failures === 0 ? 0 : 1;
 
 function hashes(node) {
   return run(node, ['--input-type=module', '--eval', hashesOf]).trim().split('\n');
+}
+
+/** The errors of those starts that do not ask for a newer Node. */
+function unclearRefusals(node) {
+  const library = `
+    import 'kontiki/sqlite';
+    import { joinCluster } from 'kontiki';
+    await joinCluster({ name: 'old' });`;
+  return [['scripts/build.mjs'], ['dist/cli/main.js'], ['--input-type=module', '--eval', library]]
+    .map(args => spawnSync(node, args, { cwd: root, encoding: 'utf8' }).stderr)
+    .filter(stderr => !/Kontiki needs Node \d/.test(stderr));
 }
 
 function firstDifference(expected, found) {

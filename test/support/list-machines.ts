@@ -1,5 +1,5 @@
 // State machines whose state is the list of their commands, so a lost or repeated command shows. One is in memory, and one
-// is durable without SQLite or files, so it runs on every Node and in virtual time.
+// is durable without SQLite or files, so it runs in virtual time.
 
 import { concatBytes } from '../../src/core/base/bytes.ts';
 import { jsonCodec } from '../../src/core/base/json-codec.ts';

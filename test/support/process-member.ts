@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { endWithThisProcess } from './process-children.ts';
 import { until, WaitError } from './process-wait.ts';
 
-/** The servers of all tests share their compiled code, which halves the processor time of a start. Node 20 ignores it. */
+/** The servers of all tests share their compiled code, which halves the processor time of a start. */
 const NODE_COMPILE_CACHE = join(import.meta.dirname, '../../.cache/compiled');
 
 const LOG_SHOWN_CHARS = 6000;

@@ -2,7 +2,7 @@
 
 import { startInstances, startJoined, startNodes, THIS_BUILD, workerWith } from '../clusters.ts';
 import { requirePostgres, requireRedis, startPostgres, startRedis } from '../servers.ts';
-import { requireNode, requirePackage } from '../set-up.ts';
+import { requirePackage } from '../set-up.ts';
 import type { Testbed } from '../testbed.ts';
 import type { Worker } from '../worker.ts';
 
@@ -61,7 +61,6 @@ function bullmq(workerOptions: object): JobSystem {
 }
 
 function pgBoss(workerOptions: object): JobSystem {
-  requireNode('22.12', 'pg-boss');
   return {
     description: `one server of ${requirePostgres()}, fsync before each answer; ${requirePackage('pg-boss')}, ${textOf(workerOptions)}`,
     start: async testbed =>

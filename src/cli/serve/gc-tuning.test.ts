@@ -7,19 +7,16 @@ import { tuningFor } from './gc-tuning.ts';
 
 const UNTUNED = { flags: [], boundsYoungGeneration: false };
 
-test.each(['14.1.146.11-node.25', '14.6.202.34-node.59'])(
-  'V8 %s lets heap and buffers grow by half',
-  version => {
-    expect(tuningFor(version, '')).toEqual({
-      flags: [
-        '--external-memory-accounted-in-global-limit',
-        '--heap-growing-percent=50',
-        '--external-memory-max-growing-factor=1.5',
-      ],
-      boundsYoungGeneration: true,
-    });
-  },
-);
+test('the V8 of Node 26 lets heap and buffers grow by half', () => {
+  expect(tuningFor('14.6.202.34-node.59', '')).toEqual({
+    flags: [
+      '--external-memory-accounted-in-global-limit',
+      '--heap-growing-percent=50',
+      '--external-memory-max-growing-factor=1.5',
+    ],
+    boundsYoungGeneration: true,
+  });
+});
 
 test.each(['14.7.1', '14.10.1', '15.0.1', ''])(
   'the unknown V8 "%s" keeps its defaults',
@@ -28,14 +25,10 @@ test.each(['14.7.1', '14.10.1', '15.0.1', ''])(
   },
 );
 
-test.each(['11.3.244', '13.6.233', '14.6.202'])(
-  "the user's flags stay in force on V8 %s",
-  version => {
-    expect(tuningFor(version, '--heap_growing_percent=10 --max-semi-space-size=64')).toEqual(
-      UNTUNED,
-    );
-  },
-);
+test("the user's flags stay in force", () => {
+  const given = '--heap_growing_percent=10 --max-semi-space-size=64';
+  expect(tuningFor('14.6.202', given)).toEqual(UNTUNED);
+});
 
 test('the running V8 has every flag that is chosen for it', () => {
   const { flags, boundsYoungGeneration } = tuningFor(process.versions.v8, '');

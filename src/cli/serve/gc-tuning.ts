@@ -5,35 +5,22 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /**
  * The young generation stops growing at this size, for both halves. Loading the code may have taken it to 16 MB already.
- * Node 24 would take 128 MB, and dead buffers stay until that is full.
+ * V8 would take up to 128 MB, and dead buffers stay until that is full.
  */
 const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
 
 /**
- * Makes full collections less frequent. A server's heap is small compared with the buffers that pass through it, so V8
- * would run a full collection every few megabytes.
+ * The flags for full collections, by the version of V8. A server's heap is small compared with the buffers that pass
+ * through it, so V8 would run a full collection every few megabytes. These flags count buffers as part of the heap, and
+ * let both grow by half.
  */
-const GROW_FIVEFOLD = ['--heap-growing-percent=400'];
-/** From Node 24 on, V8 can count buffers as part of the heap, and then needs a smaller growth factor. */
-const GROW_BY_HALF = ['--external-memory-accounted-in-global-limit', '--heap-growing-percent=50'];
-/** From Node 25 on, buffers have a separate factor. */
-const GROW_BUFFERS_BY_HALF = '--external-memory-max-growing-factor=1.5';
-/**
- * Large values take little of the heap, so it is their buffers that start a collection of the young generation: V8 waits
- * for four times this flag, which it reads on each allocation. With the default of 32, dead buffers add up to 128 MB of
- * fresh pages and cause full collections. Values below 8 gain nothing more. Only Node 24 has the flag.
- */
-const FREE_YOUNG_BUFFERS = '--scavenger-max-new-space-capacity-mb=8';
-
-/** The flags for full and for young collections, by the version of V8. */
-const FLAGS: Readonly<Record<string, { readonly full: string[]; readonly young?: string[] }>> = {
-  '11.3': { full: GROW_FIVEFOLD }, // Node 20
-  '11.8': { full: GROW_FIVEFOLD }, // Node 21
-  '12.4': { full: GROW_FIVEFOLD }, // Node 22
-  '12.9': { full: GROW_FIVEFOLD }, // Node 23
-  '13.6': { full: GROW_BY_HALF, young: [FREE_YOUNG_BUFFERS] }, // Node 24
-  '14.1': { full: [...GROW_BY_HALF, GROW_BUFFERS_BY_HALF] }, // Node 25
-  '14.6': { full: [...GROW_BY_HALF, GROW_BUFFERS_BY_HALF] }, // Node 26
+const FLAGS: Readonly<Record<string, readonly string[]>> = {
+  // Node 26
+  '14.6': [
+    '--external-memory-accounted-in-global-limit',
+    '--heap-growing-percent=50',
+    '--external-memory-max-growing-factor=1.5',
+  ],
 };
 
 interface Tuning {
@@ -56,9 +43,8 @@ export function tuningFor(v8Version: string, nodeOptions: string): Tuning {
   const known = FLAGS[v8Version.split('.', 2).join('.')];
   if (known === undefined) return { flags: [], boundsYoungGeneration: false };
   const given = nodeOptions.replaceAll('_', '-');
-  const full = /heap-growing-percent|external-memory/.test(given) ? [] : known.full;
-  const young = /semi-space|new-space-capacity/.test(given) ? [] : (known.young ?? []);
-  return { flags: [...full, ...young], boundsYoungGeneration: !given.includes('semi-space') };
+  const flags = /heap-growing-percent|external-memory/.test(given) ? [] : known;
+  return { flags, boundsYoungGeneration: !given.includes('semi-space') };
 }
 
 /**

@@ -11,7 +11,7 @@ export const systemClock: WallClock = {
   now: () => performance.now(),
   wall: () => Date.now(),
   cpu() {
-    // Node 20 can only measure the whole process.
+    // A runtime that imitates Node may only measure the whole process.
     const usage: { cpuUsage(): NodeJS.CpuUsage; threadCpuUsage?(): NodeJS.CpuUsage } = process;
     const { user, system } = usage.threadCpuUsage?.() ?? usage.cpuUsage();
     return (user + system) / 1000;

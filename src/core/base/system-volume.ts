@@ -18,13 +18,8 @@ export function volumeOf(path: string): Volume {
   }
 }
 
-/** Blocks are counted in `frsize`, which Node 20 lacks. `bsize` is the preferred size of a transfer, and may be far larger. */
-export function volumeFrom({
-  bsize,
-  frsize,
-  blocks,
-  bavail,
-}: StatsFs & { readonly frsize?: number }): Volume {
+/** Blocks are counted in `frsize`, where the runtime reports it. `bsize` is the preferred size of a transfer, and may be far larger. */
+export function volumeFrom({ bsize, frsize, blocks, bavail }: StatsFs): Volume {
   const unit = frsize || bsize;
   // ramfs, tmpfs without a limit and some FUSE file systems report no size.
   return blocks === 0 ? UNKNOWN : { totalBytes: unit * blocks, freeBytes: unit * bavail };

@@ -3,11 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 
-/**
- * The other side's own certificate, then its issuers. Empty if it presented none.
- *
- * `getPeerX509Certificate()` is avoided: on Node 20 each call removes certificates from the connection's chain.
- */
+/** The other side's own certificate, then its issuers. Empty if it presented none. */
 export function presentedCertificates(socket: TLSSocket, countMax: number): X509Certificate[] {
   const chain = new Set<DetailedPeerCertificate>();
   let next = socket.getPeerCertificate(true) as DetailedPeerCertificate | null | undefined;

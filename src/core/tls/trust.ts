@@ -1,7 +1,7 @@
 // Trust in an intermediate CA whose root is not in the CA file.
 //
 // OpenSSL accepts a chain only if it ends in a self-signed certificate, or in one that is explicitly marked as
-// trusted (`openssl x509 -addtrust`). Node's `allowPartialTrustChain` is not an alternative on Node 20.
+// trusted (`openssl x509 -addtrust`). Node's `allowPartialTrustChain` would trust every intermediate CA in the file.
 
 import { X509Certificate } from 'node:crypto';
 import { der, oid, Tag } from './der.ts';

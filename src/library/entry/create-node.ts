@@ -2,6 +2,7 @@
 
 import { checkSignal } from '../../core/base/call.ts';
 import { checkNames } from '../../core/base/check-options.ts';
+import { checkNodeVersion } from '../../core/base/system-node-version.ts';
 import type { InstanceOptions } from '../instances/base/options.ts';
 import { openSystemInstance } from '../instances/open/system-instances.ts';
 import { type NoMachine, noMachine } from '../node/interfaces/no-machine.ts';
@@ -59,6 +60,7 @@ export function createNode(
 export async function createNode(
   options: NamedNodeOptions | AnyInstanceOptions,
 ): Promise<KontikiNode<AnyStateMachine>> {
+  checkNodeVersion();
   const signal = options?.signal;
   checkSignal(signal);
   signal?.throwIfAborted();

@@ -373,19 +373,14 @@ describe.runIf(hasSqlite()).concurrent('kontiki run', { timeout: 120_000 }, () =
     expect(await member.call('get', 'a')).toBe(1);
   });
 
-  test.for([
-    ["Object.defineProperty(process,'platform',{value:'win32'})", 'WSL'],
-    [
-      "delete process.getBuiltinModule('node:sqlite').DatabaseSync.prototype.serialize",
-      'Node 24.16',
-    ],
-  ])('Windows and an older Node are refused: %s', async ([pretence, text]) => {
+  test('Windows is refused', async () => {
+    const pretence = "Object.defineProperty(process,'platform',{value:'win32'})";
     const NODE_OPTIONS = `--import "data:text/javascript,${pretence}"`;
     const { code, out } = await kontiki(
       ['run', '--file', 'a.db', '--ready', '/', '--', 'node', APP],
       { NODE_OPTIONS },
     );
-    expect([code, out]).toEqual([64, expect.stringContaining(text!)]);
+    expect([code, out]).toEqual([64, expect.stringContaining('WSL')]);
   });
 
   test('a disk without room for the file is found before the start', async () => {

@@ -60,7 +60,7 @@ function commands(): string[][] {
     ['npx', 'tsc', ...strict, '--module', 'esnext', '--moduleResolution', 'bundler'],
     ['npx', 'tsc', ...strict, 'c.mts', '--module', 'node16'],
     // A new TypeScript needs new types of Node.
-    ['npm', 'install', '--no-audit', '--loglevel=error', '@types/node@20.19'],
+    ['npm', 'install', '--no-audit', '--loglevel=error', '@types/node@26'],
     [bin('tsc'), ...strict, 'c.mts', '--module', 'nodenext'],
   ];
 }

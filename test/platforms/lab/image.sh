@@ -1,6 +1,6 @@
 #!/bin/bash
 # Builds an image without pulling any: image.sh CACHE NODE CONTEXT DOCKERFILE TAG ARCHIVES
-# A minimal Debian with the program NODE and this machine's npm stands in for node:24-slim, so a Dockerfile stays as users
+# A minimal Debian with the program NODE and this machine's npm stands in for node:26-slim, so a Dockerfile stays as users
 # have it. A RUN step has no network, so npm works offline there, from a cache with the packages of CONTEXT's lock file.
 # The image and the kubelet's pause image are written to the directory ARCHIVES.
 set -eu
@@ -9,7 +9,7 @@ cd "$1"
 b() { unshare --net --mount buildah --root "$PWD/layers" --runroot "$PWD/run" --storage-driver overlay "$@"; }
 archive() { rm -f "$archives/$1.tar"; b push -q --disable-compression "$2" "docker-archive:$archives/$1.tar:$2"; }
 
-if [ ! -d debian/usr/local/lib/npm ] || ! b inspect --type image node:24-slim >/dev/null 2>&1; then
+if [ ! -d debian/usr/local/lib/npm ] || ! b inspect --type image node:26-slim >/dev/null 2>&1; then
   if [ ! -d debian ]; then
     release=$(. /etc/os-release && echo "$VERSION_CODENAME")
     mirror=$(apt-get indextargets --format '$(REPO_URI)' "Release: $release" | head -1)
@@ -26,7 +26,7 @@ if [ ! -d debian/usr/local/lib/npm ] || ! b inspect --type image node:24-slim >/
   printf 'FROM scratch\nCOPY catatonit /\nUSER 65535\nENTRYPOINT ["/catatonit", "-P"]\n' >pause.file
   b build -q --pull-never -f pause.file -t pause:1 pause
   printf 'FROM scratch\nCOPY . /\nENV PATH=/usr/local/bin:/usr/bin:/bin\n' >base.file
-  b build -q --pull-never -f base.file -t node:24-slim debian
+  b build -q --pull-never -f base.file -t node:26-slim debian
 fi
 
 mkdir -p npm

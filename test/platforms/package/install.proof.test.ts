@@ -88,10 +88,7 @@ describe.skipIf(!existsSync(join(root, '.git'))).each(INSTALLERS)(
       // Yarn needs a branch, and a clone of a detached HEAD may have none.
       await run(clone, 'git checkout --quiet -B main');
       if (installer === 'npm') return;
-      // npm 12 does not support Node 20.
-      const needsNode = installer.startsWith('npm@12') && process.version.startsWith('v20.');
-      const node = needsNode ? `node-${process.platform}-${process.arch}@24` : '';
-      await run(folder, `npm install --prefix tools ${installer} ${node}`);
+      await run(folder, `npm install --prefix tools ${installer}`);
       const version = await run(folder, `${manager} --version`);
       expect(`${manager}@${version}`).toContain(installer);
     }, INSTALL_MS);

@@ -1,4 +1,4 @@
-// Mutates Kontiki's own code, and prints the mutants that no test fails (docs/internals/test-coverage.md). Needs Node 24.
+// Mutates Kontiki's own code, and prints the mutants that no test fails (docs/internals/test-coverage.md).
 //
 //   node test/verify/mutation/measure.ts TARGET [--sample 300] [--seed 1] [--resume] [--source TEXT] [TEST FILE ...]
 //

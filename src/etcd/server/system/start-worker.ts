@@ -13,11 +13,8 @@ export function startWorker(
   name: string,
   options: { workerData?: unknown; resourceLimits?: ResourceLimits } = {},
 ): Worker {
-  if (caller.endsWith('.ts')) {
-    const loader = new URL('./source-worker.mjs', import.meta.url);
-    const argv = [new URL(`./${name}.ts`, caller).href];
-    return new Worker(loader, { argv, workerData: options.workerData });
-  }
+  if (caller.endsWith('.ts'))
+    return new Worker(new URL(`./${name}.ts`, caller), { workerData: options.workerData });
   const withoutPreloads = hasPermissionModel() ? {} : { execArgv: [], env: {} };
   return new Worker(new URL(`../shared/${name}.js`, caller), { ...options, ...withoutPreloads });
 }

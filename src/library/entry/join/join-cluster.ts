@@ -2,6 +2,7 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import { type Logger, logTo } from '../../../core/base/log.ts';
+import { checkNodeVersion } from '../../../core/base/system-node-version.ts';
 import { sourceOf } from '../../node/interfaces/description.ts';
 import type { NoMachine } from '../../node/interfaces/no-machine.ts';
 import type {
@@ -41,6 +42,7 @@ export async function joinCluster(options: object): Promise<KontikiNode<AnyState
 }
 
 export async function join(options: AnyJoinOptions): Promise<Joined> {
+  checkNodeVersion();
   checkJoinOptions(options);
   for (;;) {
     const known = processState().joined.get(options.name);

@@ -7,6 +7,7 @@ import { pause } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import { systemClock } from '../../../core/base/system-clock.ts';
 import { clockInContext } from '../../../core/base/system-context.ts';
+import { checkNodeVersion } from '../../../core/base/system-node-version.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import type { StorageKind } from '../../../core/replica/kinds.ts';
 import type { Settings } from '../../../core/replica/settings.ts';
@@ -73,6 +74,7 @@ export async function devCluster(
   size: number,
   options: Partial<DevClusterOptions<AnyStateMachine>> = {},
 ): Promise<DevCluster<AnyStateMachine>> {
+  checkNodeVersion();
   if (!Number.isInteger(size) || size < 1 || size > NODES_MAX) {
     throw invalid(`a devCluster has 1 to ${NODES_MAX} nodes, not ${size}.`);
   }

@@ -14,7 +14,7 @@ if [ ! -d debian/usr/local/lib/npm ] || ! b inspect --type image node:26-slim >/
     release=$(. /etc/os-release && echo "$VERSION_CODENAME")
     mirror=$(apt-get indextargets --format '$(REPO_URI)' "Release: $release" | head -1)
     rm -rf debian.part
-    debootstrap --variant=minbase "$release" debian.part "$mirror" >debootstrap.log
+    debootstrap --variant=minbase --include=libatomic1 "$release" debian.part "$mirror" >debootstrap.log
     mv debian.part debian
   fi
   rm -rf debian/var/cache/apt debian/var/lib/apt/lists debian/usr/share/{doc,locale,man} debian/usr/local/lib/npm

@@ -123,6 +123,9 @@ test.each([
     const loadsNest = Object.keys(require.cache).some(file => file.includes('@nestjs'));
     (async () => {
       const cluster = await require('kontiki/testing').testCluster(1);
+      // Such a loader needs NestJS 11 or older, which is CommonJS. This makes the installed one look the same.
+      for (const name of process.features.require_module ? [] : ['@nestjs/common', '@nestjs/core'])
+        require.cache[require.resolve(name)] = { loaded: true, exports: await import(name) };
       const [provider] = require('kontiki/nest').KontikiModule.forRoot({}).exports;
       console.log(loadsNest, cluster.node(1) instanceof KontikiNode, provider.provide === KontikiNode);
       console.log(KontikiNode.name, typeof require('kontiki/fastify').fastifyKontiki);

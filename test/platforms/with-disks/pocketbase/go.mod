@@ -1,6 +1,6 @@
 module pocketbase
 
-go 1.26.8
+go 1.27.0
 
 require (
 	github.com/pocketbase/pocketbase v0.39.0

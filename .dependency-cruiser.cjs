@@ -29,7 +29,7 @@ const MODULES = {
   check: [],
   api: [],
   grpc: [],
-  tls: [],
+  tls: ['base'],
   wire: ['raft'],
   storage: ['base', 'raft', 'wire'],
   transport: ['raft', 'wire', 'tls'],
@@ -258,7 +258,7 @@ module.exports = {
       to: {
         path: '^src/',
         pathNot:
-          '^src/(core/(raft|wire|replica|base/member-status)|verify/(sim|check)|shared/console/api)',
+          '^src/(core/(raft|wire|replica|base/(member-status|text-encoding))|verify/(sim|check)|shared/console/api)',
       },
     },
     {

@@ -1,12 +1,12 @@
 // Reads a user's new password from the terminal or from standard input.
 
 import { createInterface } from 'node:readline';
+import { decodeText } from '../../core/base/text-encoding.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, usageError } from '../terminal/report.ts';
 import { readInput } from '../terminal/stdin.ts';
 import { printable } from '../terminal/table.ts';
-import { decodeText } from '../terminal/text-input.ts';
 
 const INPUT_BYTES_MAX = 4096;
 
@@ -36,7 +36,7 @@ export function nonEmpty(password: string): string {
 }
 
 function onlyLine(input: Uint8Array): string {
-  const line = decodeText(input, { fatal: false }).replace(/[\r\n]+$/, '');
+  const line = decodeText(input).replace(/[\r\n]+$/, '');
   if (!/[\r\n\0\ufffd]/.test(line)) return line;
   throw usageError(
     'Standard input must be one line of UTF-8 text: the password. Nothing was changed.',

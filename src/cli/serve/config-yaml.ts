@@ -1,9 +1,10 @@
 // Reads the YAML documents of --config-file, with limits on their size and depth.
 
 import { Lexer, parseAllDocuments, type YAMLError } from 'yaml';
+import { decodeText } from '../../core/base/text-encoding.ts';
 import { usageError } from '../terminal/report.ts';
+import { readSmallFile } from '../terminal/small-file.ts';
 import { printable } from '../terminal/table.ts';
-import { decodeText, readSmallFile } from '../terminal/text-input.ts';
 import type { GivenValue } from './go-flags.ts';
 
 const FILE_BYTES_MAX = 1024 * 1024;
@@ -24,7 +25,7 @@ const YAML_OPTIONS = {
 /** Returns the documents that have content. Throws a CliError. */
 export function readDocuments({ text: path, source }: GivenValue): object[] {
   try {
-    const text = decodeText(readSmallFile(path, FILE_BYTES_MAX), { fatal: false });
+    const text = decodeText(readSmallFile(path, FILE_BYTES_MAX));
     if (text.includes('\0')) throw new Error('it contains NUL characters. Save it as UTF-8 text');
     return parseDocuments(text);
   } catch (error) {

@@ -2,6 +2,7 @@
 
 import { buildCommand } from '@stricli/core';
 import { escapeControls } from '../../core/base/escape.ts';
+import { decodeText } from '../../core/base/text-encoding.ts';
 import type { ResponseOp, TxnRequest, TxnResponse } from '../../etcd/api/kv.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
@@ -16,7 +17,6 @@ import {
   type Session,
 } from '../terminal/session.ts';
 import { readInput } from '../terminal/stdin.ts';
-import { decodeText } from '../terminal/text-input.ts';
 import { parseTxnJson } from './txn-json.ts';
 import { parseTxnText } from './txn-text.ts';
 

@@ -57,5 +57,5 @@ export function withoutPasswords(message: string, args: readonly string[]): stri
 
 /** A short password must not be replaced inside the words of the message. */
 function asWord(text: string): RegExp {
-  return new RegExp(`(?<!\\w)${text.replace(/\W/g, '\\$&')}(?!\\w)`, 'g');
+  return new RegExp(`(?<!\\w)${RegExp.escape(text)}(?!\\w)`, 'g');
 }

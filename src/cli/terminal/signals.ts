@@ -6,18 +6,15 @@ const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const;
 type StopSignal = keyof typeof SIGNALS;
 
 export class StopSignals {
+  readonly #first = Promise.withResolvers<StopSignal>();
   /** Resolves with the first signal. */
-  readonly first: Promise<StopSignal>;
+  readonly first = this.#first.promise;
   readonly #logger: Logger;
-  #resolve: (signal: StopSignal) => void = () => {};
   #isStopping = false;
   readonly #listeners = new Map<StopSignal, () => void>();
 
   constructor(logger: Logger) {
     this.#logger = logger;
-    this.first = new Promise(resolve => {
-      this.#resolve = resolve;
-    });
     for (const signal of Object.keys(SIGNALS) as StopSignal[]) {
       const listener = () => this.#receive(signal);
       this.#listeners.set(signal, listener);
@@ -36,7 +33,7 @@ export class StopSignals {
     }
     this.#isStopping = true;
     this.#logger.info('stopping', { signal });
-    this.#resolve(signal);
+    this.#first.resolve(signal);
   }
 }
 

@@ -1,5 +1,6 @@
 // Colours, for terminals only. NO_COLOR (no-color.org) turns them off; --no-color sets it.
 
+import { styleText } from 'node:util';
 import type { CliStream, Environment } from './context.ts';
 
 type Paint = (text: string) => string;
@@ -12,10 +13,11 @@ export interface Style {
   readonly yellow: Paint;
 }
 
-const code =
-  (on: number, off: number): Paint =>
+/** styleFor() has checked the stream. */
+const paint =
+  (name: keyof Style): Paint =>
   text =>
-    `\x1b[${on}m${text}\x1b[${off}m`;
+    styleText(name, text, { validateStream: false });
 const plain: Paint = text => text;
 
 export const NO_STYLE: Style = {
@@ -27,11 +29,11 @@ export const NO_STYLE: Style = {
 };
 
 const COLOURS: Style = {
-  bold: code(1, 22),
-  dim: code(2, 22),
-  red: code(31, 39),
-  green: code(32, 39),
-  yellow: code(33, 39),
+  bold: paint('bold'),
+  dim: paint('dim'),
+  red: paint('red'),
+  green: paint('green'),
+  yellow: paint('yellow'),
 };
 
 export function styleFor(stream: CliStream, env: Environment): Style {

@@ -1,20 +1,13 @@
-// Text files as editors and shells save them.
+// Text files with secrets and certificates.
 
-/** Decodes UTF-8, or UTF-16 with a byte-order mark, which Windows PowerShell writes. Drops byte-order marks. */
+import { encodingOf } from '../base/text-encoding.ts';
+
+/** Drops all byte-order marks, because concatenated files have one in the middle too. */
 export function decodeText(bytes: Uint8Array): string {
-  const isLittleEndian = bytes[0] === 0xff && bytes[1] === 0xfe;
-  const isUtf16 = isLittleEndian || (bytes[0] === 0xfe && bytes[1] === 0xff);
-  const text = isUtf16 ? decodeUtf16(bytes, isLittleEndian) : new TextDecoder().decode(bytes);
-  // Concatenated files have a mark in the middle too.
-  return text.replaceAll('\ufeff', '');
-}
-
-/** Unlike a TextDecoder, keeps lone surrogates and ignores an odd last byte. */
-function decodeUtf16(bytes: Uint8Array, isLittleEndian: boolean): string {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  return Array.from({ length: bytes.length >> 1 }, (_, i) =>
-    String.fromCharCode(view.getUint16(2 * i, isLittleEndian)),
-  ).join('');
+  const encoding = encodingOf(bytes);
+  // A Unix tool may have appended a line break of one byte to UTF-16.
+  const whole = encoding === 'utf-8' ? bytes : bytes.subarray(0, bytes.length & ~1);
+  return new TextDecoder(encoding).decode(whole).replaceAll('\ufeff', '');
 }
 
 /** The trimmed lines that are neither blank nor comments. */

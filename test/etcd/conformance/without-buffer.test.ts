@@ -61,6 +61,6 @@ test('a secret in UTF-16 is read alike, with lone surrogates and an odd length',
       Buffer.from(little).swap16(),
       Buffer.concat([little, Buffer.of(65)]),
     ])
-      expect(decodeText(bytes)).toBe(text.replaceAll('\ufeff', ''));
+      expect(decodeText(bytes)).toBe(text.toWellFormed().replaceAll('\ufeff', ''));
   }
 });

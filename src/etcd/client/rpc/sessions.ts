@@ -96,10 +96,7 @@ export class Sessions {
 
   /** Resolves when a slot may have become free. */
   async #waitForSlot(leftMs: number, signal: AbortSignal | undefined): Promise<void> {
-    let wake = () => {};
-    const woken = new Promise<void>(resolve => {
-      wake = resolve;
-    });
+    const { promise: woken, resolve: wake } = Promise.withResolvers<void>();
     this.#waiting.add(wake);
     try {
       await within(woken, leftMs, signal);

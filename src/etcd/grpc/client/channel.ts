@@ -30,9 +30,7 @@ export class GrpcChannel implements ClientHost {
   /** Called once when the connection stops accepting new calls, including after `close`. */
   onClosing: ((why: string) => void) | null = null;
   readonly #connection: ClientConnection;
-  readonly #ready: Promise<void>;
-  #resolveReady!: () => void;
-  #rejectReady!: (error: CallError) => void;
+  readonly #ready = Promise.withResolvers<void>();
   readonly #socket: Duplex & { ref?(): void; unref?(): void };
   #isBusy = true;
   #isReady = false;
@@ -42,11 +40,7 @@ export class GrpcChannel implements ClientHost {
   private constructor(address: string, options: ChannelOptions) {
     this.address = address;
     this.pendingCallsMax = options.pendingCallsMax ?? PENDING_CALLS_MAX;
-    this.#ready = new Promise((resolve, reject) => {
-      this.#resolveReady = resolve;
-      this.#rejectReady = reject;
-    });
-    this.#ready.catch(() => {}); // heard by those who ask; a caller may as well only look at its calls
+    this.#ready.promise.catch(() => {}); // heard by those who ask; a caller may as well only look at its calls
     const socket = openSocket(address, options);
     this.#socket = socket;
     const limits = { ...DEFAULT_LIMITS, messageBytesMax: options.messageBytesMax ?? 0x7fffffff };
@@ -63,7 +57,7 @@ export class GrpcChannel implements ClientHost {
 
   /** Resolves when the server has shown that it speaks HTTP/2; rejects with a CallError if it cannot. */
   ready(): Promise<void> {
-    return this.#ready;
+    return this.#ready.promise;
   }
 
   /** True until the channel is closed, refused, or told to go away. */
@@ -122,7 +116,7 @@ export class GrpcChannel implements ClientHost {
 
   connectionReady(): void {
     this.#isReady = true;
-    this.#resolveReady();
+    this.#ready.resolve();
   }
 
   /** A connection without calls does not keep its process from ending. */
@@ -135,7 +129,7 @@ export class GrpcChannel implements ClientHost {
 
   connectionClosing(why: string): void {
     this.#closing = why;
-    this.#rejectReady(new CallError(Status.UNAVAILABLE, why, false));
+    this.#ready.reject(new CallError(Status.UNAVAILABLE, why, false));
     this.onClosing?.(why);
   }
 
@@ -144,7 +138,7 @@ export class GrpcChannel implements ClientHost {
     const bound = setTimeout(() => {
       socket.destroy(new Error('no answer within ' + (options.connectMs ?? CONNECT_MS) + ' ms'));
     }, options.connectMs ?? CONNECT_MS);
-    this.#ready.then(
+    this.#ready.promise.then(
       () => clearTimeout(bound),
       () => clearTimeout(bound),
     );

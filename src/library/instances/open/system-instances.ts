@@ -60,14 +60,12 @@ async function openUnlisted<M extends AnyStateMachine>(
   options: InstanceOptions<M>,
   search: AddressSearch,
 ): Promise<KontikiNode<M>> {
-  let resolve!: (places: Promise<readonly string[]>) => void;
+  const { promise: places, resolve } = Promise.withResolvers<readonly string[]>();
   const addressWait = {
     get problem() {
       return search.problem;
     },
-    places: new Promise<readonly string[]>(settle => {
-      resolve = settle;
-    }),
+    places,
   };
   const node = await openInstance({ ...options, addressWait }, [PLACEHOLDER], nodeSurroundings());
   const ended = new AbortController();

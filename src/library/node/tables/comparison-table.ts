@@ -305,5 +305,5 @@ function compare(
 }
 
 function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): T[][] {
-  return [...new Set(items.map(keyOf))].map(key => items.filter(item => keyOf(item) === key));
+  return [...Map.groupBy(items, keyOf).values()];
 }

@@ -50,7 +50,8 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   readonly driver: NodeDriver;
   readonly membership = this;
   readonly ready: Promise<void>;
-  readonly closed: Promise<KontikiError | null>;
+  readonly #closed = Promise.withResolvers<KontikiError | null>();
+  readonly closed = this.#closed.promise;
   readonly members: MemberCalls;
   readonly declared: DeclaredMembership | undefined;
   readonly #log: LogProxy;
@@ -72,7 +73,6 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   readonly #events: ReplicaEvents;
   readonly #options: ProxyOptions;
   readonly #watchdog: Watchdog;
-  #resolveClosed: (error: KontikiError | null) => void = () => {};
   #isOver = false;
   /** The error that ended the replica. */
   #error: KontikiError | null = null;
@@ -105,9 +105,6 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     this.#watchdog = new Watchdog(options.clock, thread.status, options.electionMs, {
       silent: now => this.#rpc.failOverdue(now, silentError),
       lost: why => this.lost(threadError(why)),
-    });
-    this.closed = new Promise(resolve => {
-      this.#resolveClosed = resolve;
     });
     this.ready = this.#rpc.call('ready');
     this.ready.catch(() => {});
@@ -307,7 +304,7 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     await this.#machine.closeMachine().catch(() => {});
     if (this.#logNeededUntil === null) await this.#endThread();
     else void this.#logNeededUntil.then(() => this.#endThread());
-    this.#resolveClosed(error);
+    this.#closed.resolve(error);
   }
 
   #endThread(): Promise<void> {

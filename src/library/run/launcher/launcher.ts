@@ -34,14 +34,14 @@ const TTL_MS = 5000;
 
 export class Launcher implements Router {
   onTick: () => void = () => {};
+  readonly #failed = Promise.withResolvers<never>();
   /** Rejects if the launcher can't continue. */
-  readonly failed: Promise<never>;
+  readonly failed = this.#failed.promise;
   readonly #parts: EpochParts;
   readonly #keeper: FileKeeper;
   readonly #chores: ElectionChores;
   readonly #timer: Timer;
   readonly #stopped = new AbortController();
-  #fail: (error: unknown) => void = () => {};
   #isRegistered = false;
   #roster: Roster = EMPTY_ROSTER;
   #hasData = false;
@@ -72,9 +72,6 @@ export class Launcher implements Router {
     };
     this.#chores = new ElectionChores(node);
     this.#heldAt = clock.now();
-    this.failed = new Promise((_, reject) => {
-      this.#fail = reject;
-    });
     this.failed.catch(() => {});
     this.#timer = every(clock, TICK_MS, () => this.#tick());
     void this.#register();
@@ -166,7 +163,7 @@ export class Launcher implements Router {
       this.#tick();
     } catch (error) {
       if (signal.aborted || node.isClosing) return;
-      if (error instanceof UnusableState) this.#fail(error);
+      if (error instanceof UnusableState) this.#failed.reject(error);
       // A node that is out of service may be repaired.
       else this.#parts.clock.after(CHECK_FILE_MS, () => void this.#register());
     }

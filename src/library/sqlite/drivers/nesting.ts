@@ -49,10 +49,8 @@ export class Level {
   nest<T>(run: (level: Level) => Promise<T>): Promise<T> {
     return this.inTurn(async parent => {
       const level = new Level(parent);
-      let ended!: () => void;
-      parent.#nested = new Promise(resolve => {
-        ended = resolve;
-      });
+      const { promise, resolve: ended } = Promise.withResolvers<void>();
+      parent.#nested = promise;
       try {
         return await calling.run(level, run, level);
       } finally {

@@ -49,10 +49,10 @@ export class FaultHandler {
   /** The reason why the node serves no calls; null if it does. */
   refusal: string | null = null;
   givesCopies = true;
+  readonly #keptRunning = Promise.withResolvers<void>();
   /** Resolves when the node has stalled, and has had time to decide whether it stops. */
-  readonly keptRunning: Promise<void>;
+  readonly keptRunning = this.#keptRunning.promise;
   readonly #parts: FaultHandlerParts;
-  #keepRunning = () => {};
   #stall: Stall | null = null;
   #timer: Timer | null = null;
   #isRunning = false;
@@ -77,9 +77,6 @@ export class FaultHandler {
 
   constructor(parts: FaultHandlerParts) {
     this.#parts = parts;
-    this.keptRunning = new Promise(resolve => {
-      this.#keepRunning = resolve;
-    });
   }
 
   get problems(): LocalProblem[] {
@@ -180,7 +177,7 @@ export class FaultHandler {
     const action = polls >= POLLS_TO_ACT && isCurrent ? standing.action : 'none';
     const error = action === 'stop' ? this.#stopError() : null;
     if (error !== null) return control.fail(error);
-    if (this.#stall !== null && ++this.#polls > 2 * POLLS_TO_ACT) this.#keepRunning();
+    if (this.#stall !== null && ++this.#polls > 2 * POLLS_TO_ACT) this.#keptRunning.resolve();
     this.#enforce(standing, facts, action === 'fetch' && this.#mayFetch());
     // An idle leader has no snapshot that is ahead of this node.
     if (this.#fetchingSince !== null && own.status.commitIndex === own.status.appliedIndex)

@@ -24,8 +24,8 @@ export class DeferredTransaction {
   /** The statements that have run on the snapshot, each with the digest of its result or error. */
   #earlier: (readonly [Query, string])[] = [];
   #hasTooMany = false;
-  readonly #firstWrite = withResolvers();
-  readonly #locked = withResolvers();
+  readonly #firstWrite = Promise.withResolvers<void>();
+  readonly #locked = Promise.withResolvers<void>();
 
   /** @param callback Settles when the transaction is to be committed or rolled back. */
   constructor(
@@ -122,9 +122,4 @@ function textOf(cell: SqlValue): string {
 function busyError(reason: string): Error {
   const text = `database is locked: the transaction can't write, because ${reason}. Roll it back and run it again, or begin it with BEGIN IMMEDIATE.`;
   return new LibsqlError(SQLITE_BUSY, text);
-}
-
-function withResolvers(): { readonly promise: Promise<void>; readonly resolve: () => void } {
-  let resolve!: () => void;
-  return { promise: new Promise(done => (resolve = done)), resolve };
 }

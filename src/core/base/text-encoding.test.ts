@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodeText } from './text-input.ts';
+import { decodeText } from './text-encoding.ts';
 
 const TEXT = '{"key": "café"}\r\n';
 

@@ -88,7 +88,7 @@ function outageOf(context: ProblemContext, members: readonly MemberView[]): Prob
   return makeProblem(context, answering >= quorumOf(voters) ? 'NO_LEADER' : 'NO_QUORUM');
 }
 
-/** The problems of a member that does not answer, or that does not state their impact: etcd, or a release before 0.5. */
+/** The problems of a member that does not answer, or that does not state their impact, as etcd. */
 function unreportedOf(context: ProblemContext, member: MemberView, hasLeader: boolean): Problem[] {
   const { name: subject, status, problem } = member;
   const facts = { subject, detail: problem ?? '', address: member.address ?? '' };

@@ -1,6 +1,7 @@
 // Settings as they are in use start a server. Paths are moved into a temporary directory, and ports to free ones.
 
 import { spawn } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
@@ -61,6 +62,11 @@ describe.runIf(hasOpenssl())('a server takes writes with the settings of', () =>
     mkdirSync(moved('/etc/pki'), { recursive: true });
     const authority = new Authority(moved('/etc/pki'));
     const { certFile, keyFile } = authority.issue('server', ['127.0.0.1']);
+    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+    writeFileSync(
+      moved('/etc/pki/jwt-token.pem'),
+      privateKey.export({ type: 'pkcs8', format: 'pem' }),
+    );
     await start().said(READY);
     const tls = {
       ca: readFileSync(authority.certFile),

@@ -132,7 +132,6 @@ test.each([
   ['neither simple nor jwt', 'other'],
   ['sign-method must be', 'jwt,sign-method=none'],
   ['wrong type', `jwt,sign-method=ES256,priv-key=${rsa}`],
-])('a flag that earlier releases passed over is a warning: %s', (words, value) => {
-  const { config, warnings } = serveSettings([`--auth-token=${value}`], {});
-  expect([config.tokens.jwt, warnings]).toEqual([null, [expect.stringContaining(words)]]);
+])('an unusable --auth-token is an error: %s', (words, value) => {
+  expect(() => serveSettings([`--auth-token=${value}`], {})).toThrow(words);
 });

@@ -13,7 +13,7 @@ import { build, transformSync } from 'esbuild';
 import { parseSeeds } from '../src/cli/sim/sim-flags.ts';
 import { ALL_PLANS, variantOf } from '../src/cli/sim/sim-mix.ts';
 import { namedPlan } from '../src/cli/sim/sim-plan.ts';
-import type * as Simulator from '../src/verify/sim/index.ts';
+import type * as Simulator from '../src/verify/sim/simulator.ts';
 import { linesBySource } from './sim-coverage/lines.ts';
 import { coverageReport } from './sim-coverage/report.ts';
 
@@ -48,7 +48,7 @@ console.log(
 
 async function bundle(): Promise<{ code: string; map: SourceMap }> {
   const { outputFiles } = await build({
-    entryPoints: [fileURLToPath(import.meta.resolve('../src/verify/sim/index.ts'))],
+    entryPoints: [fileURLToPath(import.meta.resolve('../src/verify/sim/simulator.ts'))],
     outfile: join(SOURCE, BUNDLE),
     write: false,
     bundle: true,

@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { TRACE_VERSION } from '../../src/core/raft/index.ts';
-import { NAMED_PLANS } from '../../src/verify/sim/index.ts';
+import { TRACE_VERSION } from '../../src/core/raft/trace.ts';
+import { NAMED_PLANS } from '../../src/verify/sim/simulator.ts';
 import { sampledInCi } from '../support/proof.ts';
 import { Program, runHere, runProgram, succeeds } from './program.ts';
 

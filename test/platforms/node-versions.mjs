@@ -20,7 +20,7 @@ const BASE_PORT = 24790;
 const SERVE_MS = 30_000;
 
 const hashesOf = `
-  const { NAMED_PLANS, simulate } = await import(${JSON.stringify(pathToFileURL(join(root, 'dist/sim/index.js')))});
+  const { NAMED_PLANS, simulate } = await import(${JSON.stringify(pathToFileURL(join(root, 'src/verify/sim/simulator.ts')))});
   for (const [name, seeds] of Object.entries(${JSON.stringify(SEEDS)})) {
     for (let seed = 1; seed <= seeds; seed++) {
       const options = name in NAMED_PLANS ? { plan: NAMED_PLANS[name]('core') } : { stack: name };

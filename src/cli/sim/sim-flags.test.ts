@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { emptySummary, LONG_SWEEP_SEEDS } from '../../verify/sim/index.ts';
+import { emptySummary, LONG_SWEEP_SEEDS } from '../../verify/sim/simulator.ts';
 import { NO_STYLE } from '../terminal/style.ts';
 import { parseNumbers, parsePlan, parseSeeds } from './sim-flags.ts';
 import { jsonSummary, progressText, replayCommand, summaryReport } from './sim-text.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { drawPlan, NAMED_PLANS } from '../../verify/sim/index.ts';
+import { drawPlan, NAMED_PLANS } from '../../verify/sim/simulator.ts';
 import { ALL_PLANS, DEFAULT_MIX, variantOf } from './sim-mix.ts';
 import { checkedPlan } from './sim-plan.ts';
 

@@ -1,6 +1,6 @@
 // The stacks and plans among which a sweep divides its seeds.
 
-import { NAMED_PLANS, type SimulateOptions, type Stack } from '../../verify/sim/index.ts';
+import { NAMED_PLANS, type SimulateOptions, type Stack } from '../../verify/sim/simulator.ts';
 import { Prng } from '../../verify/sim/time/prng.ts';
 import { STACKS } from './sim-flags.ts';
 

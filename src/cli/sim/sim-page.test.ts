@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Explanation } from '../../verify/check/index.ts';
-import type { SimResult } from '../../verify/sim/index.ts';
+import type { SimResult } from '../../verify/sim/simulator.ts';
 import { writePage } from './sim-page.ts';
 
 const explanation: Explanation = {

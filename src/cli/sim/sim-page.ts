@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { explanationHtml } from '../../verify/check/html.ts';
-import type { SimResult } from '../../verify/sim/index.ts';
+import type { SimResult } from '../../verify/sim/simulator.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError } from '../terminal/report.ts';
 

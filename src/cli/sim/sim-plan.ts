@@ -15,7 +15,7 @@ import {
   type Plan,
   RESIZE_FAULT_CLASSES,
   type Stack,
-} from '../../verify/sim/index.ts';
+} from '../../verify/sim/simulator.ts';
 import { usageError } from '../terminal/report.ts';
 import { closest } from '../terminal/values.ts';
 

@@ -10,7 +10,7 @@ import {
   shrink,
   simulateWorkload,
   workloadFor,
-} from '../../verify/sim/index.ts';
+} from '../../verify/sim/simulator.ts';
 import { stepLine, verdictLine } from '../../verify/sim/trace-text.ts';
 import { showPage } from '../demo/playground.ts';
 import type { CliContext } from '../terminal/context.ts';

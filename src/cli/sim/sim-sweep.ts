@@ -1,7 +1,7 @@
 // Runs many seeds in worker processes until the seeds or the time run out, or until Ctrl-C. Always prints a summary.
 
 import { silentLogger } from '../../etcd/server/config/logger.ts';
-import { failureReport, neverSeen, type SimResult } from '../../verify/sim/index.ts';
+import { failureReport, neverSeen, type SimResult } from '../../verify/sim/simulator.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { Progress } from '../terminal/progress.ts';

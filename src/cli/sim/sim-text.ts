@@ -7,7 +7,7 @@ import {
   type SimulateOptions,
   type SweepSummary,
   summaryText,
-} from '../../verify/sim/index.ts';
+} from '../../verify/sim/simulator.ts';
 import type { Environment } from '../terminal/context.ts';
 import type { Style } from '../terminal/style.ts';
 import { printable, shortened } from '../terminal/table.ts';

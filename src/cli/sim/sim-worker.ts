@@ -8,7 +8,7 @@ import {
   type SweepSummary,
   sweep,
   workloadFor,
-} from '../../verify/sim/index.ts';
+} from '../../verify/sim/simulator.ts';
 import { type Mix, variantOf } from './sim-mix.ts';
 
 /** A job from the parent: the seeds `first`, `first + step`, ... up to `last`. */

@@ -3,7 +3,12 @@
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { emptySummary, merge, type SimResult, type SweepSummary } from '../../verify/sim/index.ts';
+import {
+  emptySummary,
+  merge,
+  type SimResult,
+  type SweepSummary,
+} from '../../verify/sim/simulator.ts';
 import type { SweepJob, WorkerReport } from './sim-worker.ts';
 
 /** The time after which a seed counts as hung. A run of servers can take over a minute on a busy machine. */

@@ -1,6 +1,6 @@
 // `kontiki sim`: validates the flags, then runs one seed or a sweep.
 
-import type { SimulateOptions } from '../../verify/sim/index.ts';
+import type { SimulateOptions } from '../../verify/sim/simulator.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { reporting, usageError } from '../terminal/report.ts';
 import type { SimFlags } from './sim-flags.ts';

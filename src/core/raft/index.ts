@@ -3,7 +3,6 @@
  *
  * @module kontiki/raft
  */
-export { AssertionError } from './assert.ts';
 export { DEFAULTS, type RaftConfig } from './config.ts';
 export { checkState, checkTransition } from './invariants.ts';
 export type {
@@ -16,8 +15,29 @@ export type {
 } from './io.ts';
 export type * from './messages.ts';
 export { Raft } from './raft.ts';
-export type * from './report.ts';
-export type * from './trace.ts';
-export { TRACE_VERSION } from './trace.ts';
-export type * from './types.ts';
-export { NO_DATA, NO_NODE, ORIGIN } from './types.ts';
+export type {
+  ElectionReport,
+  ProgressReport,
+  ProgressState,
+  RaftReport,
+  RoleName,
+} from './report.ts';
+export type { Citation, Rule, TraceEvent, TraceListener, TraceState } from './trace.ts';
+export type {
+  ConfigChange,
+  Configuration,
+  Entry,
+  EntryKind,
+  HardState,
+  History,
+  LogId,
+  LogIndex,
+  Mark,
+  NodeId,
+  PersistentState,
+  Proposal,
+  SessionId,
+  SnapshotMeta,
+  Term,
+} from './types.ts';
+export { NO_NODE, ORIGIN } from './types.ts';

@@ -41,7 +41,6 @@ export type { LeaseOptions, Leases } from './coordination/leases.ts';
 export type { Lock, LockOptions } from './coordination/lock.ts';
 export { LockError, type LockErrorCode } from './coordination/lock-error.ts';
 export type { IntervalOptions, ScheduledRun, ScheduleOptions } from './coordination/schedules.ts';
-export type { MapOptions } from './coordination/shared-map.ts';
 export { jsonOf } from './json.ts';
 export type { Members } from './members.ts';
 export type { Namespace } from './namespace.ts';

@@ -81,17 +81,16 @@ export { RefusedError } from '../node/formats/reply.ts';
 export type { CommandContext } from '../node/interfaces/command-context.ts';
 export { DurableStateMachine } from '../node/interfaces/durable-state-machine.ts';
 export { droppedMachine, type NoMachine } from '../node/interfaces/no-machine.ts';
-export {
-  type AnyStateMachine,
-  type ApplyContext,
-  type Codecs,
-  type CommandOf,
-  jsonCodec,
-  type PartOf,
-  type ResultOf,
-  type StateMachine,
-  type StateMachineInParts,
-  type StateOf,
+export type {
+  AnyStateMachine,
+  ApplyContext,
+  Codecs,
+  CommandOf,
+  PartOf,
+  ResultOf,
+  StateMachine,
+  StateMachineInParts,
+  StateOf,
 } from '../node/interfaces/state-machine.ts';
 export {
   type ObjectMachine,

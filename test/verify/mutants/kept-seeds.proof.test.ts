@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, test } from 'vitest';
-import { failureReport, simulate } from '../../../src/verify/sim/index.ts';
+import { failureReport, simulate } from '../../../src/verify/sim/simulator.ts';
 import type { SimulateOptions } from '../../../src/verify/sim/types.ts';
 import { KEPT_SEEDS } from '../sim/seeds.ts';
 import { DIRECTED_REGRESSIONS } from './directed-mutants.ts';
@@ -39,7 +39,7 @@ describe('seeds that once failed', () => {
       timeout: 300_000,
     }, async () => {
       const file = join(dir, `${randomUUID()}.mjs`);
-      await plant(undo, 'src/verify/sim/index.ts', file);
+      await plant(undo, 'src/verify/sim/simulator.ts', file);
       const unfixed: { simulate: typeof simulate } = await import(pathToFileURL(file).href);
       const first = await firstToBreak(broken, unfixed.simulate, options);
       expect(first, `none of ${SEEDS_MAX} seeds breaks ${broken}`).not.toBeNull();

@@ -1,6 +1,6 @@
 // Hunts one planted bug and shrinks its first failing run. Bundled by bench/shrink.ts, run as a process.
 
-import { shrink, simulate, workloadFor } from '../../../src/verify/sim/index.ts';
+import { shrink, simulate, workloadFor } from '../../../src/verify/sim/simulator.ts';
 import type { SimResult, Stack } from '../../../src/verify/sim/types.ts';
 
 const SEEDS = 2000;

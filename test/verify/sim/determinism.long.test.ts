@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { simulate } from '../../../src/verify/sim/index.ts';
+import { simulate } from '../../../src/verify/sim/simulator.ts';
 
 describe('determinism', () => {
   test('a seed gives the same rolling hash each time it is run', {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { failureReport, simulate } from '../../../src/verify/sim/index.ts';
+import { failureReport, simulate } from '../../../src/verify/sim/simulator.ts';
 import { KEPT_SEEDS } from './seeds.ts';
 
 for (const { why, broken, undo, ...options } of KEPT_SEEDS) {

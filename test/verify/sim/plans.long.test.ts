@@ -1,7 +1,7 @@
 // The first seeds of each plan, at their full length. The nightly run has hundreds of each (scripts/proof/parts.mjs).
 
 import { expect, test } from 'vitest';
-import { NAMED_PLANS, type Stack, sweep, workloadFor } from '../../../src/verify/sim/index.ts';
+import { NAMED_PLANS, type Stack, sweep, workloadFor } from '../../../src/verify/sim/simulator.ts';
 
 /** The plan `any` leaves all settings to the seed. */
 const RUNS: [seeds: number, plan: string, stack: Stack][] = [

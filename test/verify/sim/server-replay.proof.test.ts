@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { replayCommand } from '../../../src/cli/sim/sim-text.ts';
-import { type Plan, shrink, simulate, workloadFor } from '../../../src/verify/sim/index.ts';
 import { Judge } from '../../../src/verify/sim/oracles/judge.ts';
+import { type Plan, shrink, simulate, workloadFor } from '../../../src/verify/sim/simulator.ts';
 import { runHere, runProgram } from '../../cli/program.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 

@@ -1,7 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { drawPlan, failureReport, NAMED_PLANS, simulate } from '../../../src/verify/sim/index.ts';
 import { Judge } from '../../../src/verify/sim/oracles/judge.ts';
+import {
+  drawPlan,
+  failureReport,
+  NAMED_PLANS,
+  simulate,
+} from '../../../src/verify/sim/simulator.ts';
 import { OUTAGES, OutageOracle, type SingleFault } from '../../../src/verify/sim/single/outage.ts';
 import { SINGLE_FAULTS } from '../../../src/verify/sim/single/plan.ts';
 import { World } from '../../../src/verify/sim/time/world.ts';

@@ -6,7 +6,7 @@ import {
   PROPERTIES,
   sweep,
   workloadFor,
-} from '../../../src/verify/sim/index.ts';
+} from '../../../src/verify/sim/simulator.ts';
 
 /** What speaks only when something is broken, and what other stacks look at. */
 const ELSEWHERE =

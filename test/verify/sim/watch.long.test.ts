@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SEEN_IN_STACK } from '../../../src/verify/sim/coverage.ts';
-import { sweep, workloadFor } from '../../../src/verify/sim/index.ts';
+import { sweep, workloadFor } from '../../../src/verify/sim/simulator.ts';
 
 const SITUATIONS = SEEN_IN_STACK.kv.filter(mark => mark.startsWith('watch'));
 

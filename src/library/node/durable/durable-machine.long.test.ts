@@ -4,7 +4,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
 import { concatBytes } from '../../../core/base/bytes.ts';
 import { checkDurableMachine } from '../../../verify/testing/index.ts';
-import { DurableStateMachine, devCluster, jsonCodec } from '../../entry/index.ts';
+import { DurableStateMachine, devCluster } from '../../entry/index.ts';
+import { jsonCodec } from '../interfaces/state-machine.ts';
 import { parseRecords, RecordWriter } from './records.ts';
 
 type Records = ReadonlyMap<string, Uint8Array | null>;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { failureReport, NAMED_PLANS, simulate } from '../index.ts';
+import { failureReport, NAMED_PLANS, simulate } from '../simulator.ts';
 
 test.each([
   [799, 'a repaired node is admitted before its new directory exists'],

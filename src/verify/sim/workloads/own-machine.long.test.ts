@@ -3,7 +3,7 @@ import type {
   StateMachine,
   StateMachineInParts,
 } from '../../../library/node/interfaces/state-machine.ts';
-import { failureReport, shrink, simulateMachine, workloadOf } from '../index.ts';
+import { failureReport, shrink, simulateMachine, workloadOf } from '../simulator.ts';
 
 class Counter implements StateMachine<number, number, number> {
   protected total = 0;

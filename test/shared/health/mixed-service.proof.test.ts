@@ -1,4 +1,4 @@
-// The problems of a service that need real links or another release: two current instances and one of 0.4, over TLS.
+// The problems of a service that need real links or another release: two current instances and one of the last release, over TLS.
 
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -8,7 +8,7 @@ import { Store } from '../../library/instances/memory-store.ts';
 import { Authority } from '../../support/certificates.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { Relay } from '../../support/process-relay.ts';
-import { buildReleased } from '../../support/released.ts';
+import { buildReleased, LAST_RELEASE } from '../../support/released.ts';
 import { listen } from '../console/service.ts';
 import { inConsole, inLog, inMetrics, inStatus, runCommand, statusOf, summary } from './places.ts';
 
@@ -19,7 +19,7 @@ async function startService() {
   onTestFinished(() => removeDirectory(dir));
   const authority = new Authority(dir);
   const tls = { ...authority.issue('member', ['127.0.0.1']), caFile: authority.certFile };
-  const checkpoint = { store: new Store(), everyMs: 1000 };
+  const checkpoint = { store: new Store(), everyMs: 1000, requireLease: false };
   const addresses: string[] = [];
   const start = async (name: string, kit = { ...current, createConsole }) => {
     const listener = `127.0.0.1:${(await freePorts(1))[0]}`;
@@ -43,13 +43,13 @@ async function startService() {
     return { node, log, relay, url: await listen(server) };
   };
   const old = await start('old', {
-    ...(await import(await buildReleased('de3bbbd', 'node/index'))),
-    ...(await import(await buildReleased('de3bbbd', 'frameworks/console'))),
+    ...(await import(await buildReleased(LAST_RELEASE, 'node/index'))),
+    ...(await import(await buildReleased(LAST_RELEASE, 'frameworks/console'))),
   });
   return { old, a: await start('a'), b: await start('b'), store: checkpoint.store };
 }
 
-test('the alarm and the hung job of an older leader, and a link in one direction', async () => {
+test('the failing store and the hung job of an older leader, and a link in one direction', async () => {
   const { old, a, b, store } = await startService();
   const finds = (expected: string) =>
     vi.waitFor(async () => {
@@ -65,7 +65,7 @@ test('the alarm and the hung job of an older leader, and a link in one direction
   await finds('healthy VERSIONS_MIXED');
   store.gate = () => Promise.reject(new Error('the bucket is full'));
   await a.node.map('m').set('k', 1);
-  await finds('degraded ALARM VERSIONS_MIXED');
+  await finds('degraded CHECKPOINT_FAILING VERSIONS_MIXED');
   store.gate = async () => {};
   b.relay.close();
   await finds('healthy LINK_ONE_WAY VERSIONS_MIXED');

@@ -16,12 +16,12 @@ export interface Joined {
   editedSource?: string;
   /** Close the web frameworks that use the node, before a signal closes the node itself. */
   readonly closers: (() => PromiseLike<unknown>)[];
-  /** Makes `node` reject if it waits for a repair, or for being added again. Missing before 0.7. */
-  readonly stopWaiting?: () => void;
+  /** Makes `node` reject if it waits for a repair, or for being added again. */
+  readonly stopWaiting: () => void;
   /** How long the closers may take after the drain, on a platform with a short grace period. */
   readonly requestsMs?: number | undefined;
-  /** The program has not set `drainMs`, although a platform's may stand in `options`. Missing before 0.11. */
-  readonly hasDefaultDrain?: boolean;
+  /** The program has not set `drainMs`, although a platform's may stand in `options`. */
+  readonly hasDefaultDrain: boolean;
 }
 
 export interface ProcessState {

@@ -108,7 +108,7 @@ function hasApplicationHandler(signal: Signal): boolean {
 }
 
 async function drain(joined: Joined): Promise<void> {
-  joined.stopWaiting?.();
+  joined.stopWaiting();
   const node = await joined.node;
   await node.drainJobs();
   await pause(REMIND_MS, undefined, { ref: false });
@@ -120,7 +120,7 @@ async function drain(joined: Joined): Promise<void> {
 }
 
 async function close(joined: Joined): Promise<void> {
-  joined.stopWaiting?.();
+  joined.stopWaiting();
   const node = await joined.node;
   const done = new AbortController();
   const { requestsMs = REQUESTS_MS_MAX } = joined;

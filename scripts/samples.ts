@@ -4,8 +4,8 @@
 //   npx tsx scripts/samples.ts DIRECTORY NAME
 //
 // It goes to test/compat/samples/NAME: data directories of a server's three members, stopped in order and killed,
-// those of an embedded cluster, a backup of each, a checkpoint, and what the build itself answered about them.
-// The build must be 0.4 or later.
+// those of an embedded cluster, a backup of each, a checkpoint, what the build itself answered about them, and
+// the data of `kontiki run`. The build must be 0.12 or later.
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -26,6 +26,7 @@ import {
   writeServerData,
 } from '../test/support/stored/server-data.ts';
 import { root } from './lib.mjs';
+import { sampleRun } from './samples/run.ts';
 
 /** Below the ports that tests take, so that nobody answers there when the data is opened elsewhere. */
 const PORTS = [11_501, 11_502, 11_503, 11_511, 11_512, 11_513];
@@ -113,6 +114,7 @@ const expected = {
   server: await sampleServer(resolve(build), into),
   ...(await sampleLibrary(resolve(build), into)),
 };
+await sampleRun(resolve(build), into);
 const file = join(into, 'expected.json');
 writeFileSync(file, JSON.stringify(expected, null, 2));
 execFileSync('npx', ['biome', 'format', '--write', file], { cwd: root, stdio: 'inherit' });

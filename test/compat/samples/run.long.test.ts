@@ -1,14 +1,63 @@
-// run-1 is the folder of a cluster of one under `kontiki run` of 0.12, with its continuous backup. It has had a batch of
-// several parts, and its file has shrunk since.
+// What released builds of `kontiki run` have stored opens whole.
 
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
-import { Launchers } from '../../library/run/launchers.ts';
-import { hasSqlite } from '../../support/requirements.ts';
+import { describe, expect, test } from 'vitest';
+import { Launchers, type Member } from '../../library/run/launchers.ts';
 import { unpack } from '../../support/stored/archive.ts';
+import { PEER_PORTS, RUN_CONTENTS } from '../../support/stored/run-data.ts';
+import { RELEASES_WITH_RUN, Sample, sampleFile } from '../../support/stored/samples.ts';
 
-test.runIf(hasSqlite()).each([
+function expectNothingSetAside({ file }: Member): void {
+  expect(readdirSync(`${file}.kontiki`).filter(name => /^found/.test(name))).toEqual([]);
+}
+
+async function expectContents(member: Member): Promise<void> {
+  for (const [query, rows] of Object.entries(RUN_CONTENTS))
+    expect(await member.call('sql', query)).toEqual(rows);
+}
+
+describe.each(RELEASES_WITH_RUN)('data that %s has stored', release => {
+  test('three killed members start, also the one that lags, and survive a failover', async () => {
+    await using cluster = await Launchers.create(3, undefined, PEER_PORTS);
+    unpack(sampleFile(release, 'run-three'), cluster.folder);
+    await cluster.startAll();
+    const first = await cluster.active();
+    await expectContents(first);
+    expect(await first.call('add', 'a')).toBe(1);
+    await first.stop();
+    const second = await cluster.active(cluster.others(first));
+    await expectContents(second);
+    expect(await second.call('add', 'a')).toBe(2);
+  });
+
+  test.each([
+    ['its file and record', []],
+    ['its data directory', ['data.db']],
+  ])('a cluster of one starts from %s', async (_, lost: readonly string[]) => {
+    await using cluster = await Launchers.create(1);
+    const member = cluster.members[0]!;
+    unpack(sampleFile(release, 'run-one'), member.folder);
+    for (const name of lost) rmSync(join(member.folder, name));
+    await cluster.startAll();
+    await expectContents(member);
+    expect(await member.call('add', 'a')).toBe(1);
+    expectNothingSetAside(member);
+  });
+
+  test('empty members restore the backup, and its log across a failover', async () => {
+    using backup = new Sample(release, 'run-backup');
+    await using cluster = await Launchers.create(3, undefined, PEER_PORTS);
+    await cluster.startAll({ flags: ['--backup', backup.directory] });
+    const member = await cluster.active();
+    await expectContents(member);
+    expect(await member.call('add', 'a')).toBe(1);
+  });
+});
+
+// run-1 is the folder of a cluster of one of 0.12, with its continuous backup. It has had a batch of several parts, and
+// its file has shrunk since.
+test.each([
   ['its file and record', []],
   ['its data directory', ['data.db', 'backups']],
   ['its backup', ['data.db', 'data.db.kontiki', 'node']],
@@ -21,5 +70,5 @@ test.runIf(hasSqlite()).each([
   await cluster.startAll({ flags });
   expect(await member.call('add', 'a')).toBe(3);
   expect(await member.call('sql', 'PRAGMA integrity_check')).toEqual([{ integrity_check: 'ok' }]);
-  expect(readdirSync(`${member.file}.kontiki`).filter(name => /^found/.test(name))).toEqual([]);
+  expectNothingSetAside(member);
 });

@@ -14,6 +14,8 @@ export const TOKEN = 'a-token-for-the-tests';
 const WAIT_MS = 60_000;
 
 export interface Start {
+  /** The `kontiki` command of another build. */
+  readonly cli?: string;
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly command?: readonly string[];
@@ -99,7 +101,7 @@ export class Member {
       '--port',
       `${this.port}`,
     ];
-    const node = ['--import', join(import.meta.dirname, 'partition.mjs'), CLI];
+    const node = ['--import', join(import.meta.dirname, 'partition.mjs'), start.cli ?? CLI];
     const child = spawn(process.execPath, [...node, 'run', ...own, ...flags, '--', ...command], {
       ...{ env, cwd },
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
@@ -181,11 +183,19 @@ export class Launchers {
     this.defaults = defaults;
   }
 
-  /** Starts no process. */
-  static async create(size: number, defaults: Launchers['defaults'] = () => ({})) {
+  /** Starts no process. Stored data needs the `peerPorts` that it was written with. */
+  static async create(
+    size: number,
+    defaults: Launchers['defaults'] = () => ({}),
+    peerPorts: readonly number[] = [],
+  ) {
     const cluster = new Launchers(size, defaults);
-    for (let n = 1; n <= size; n++)
-      cluster.members.push(new Member(cluster, n, await freePorts(3)));
+    for (let n = 1; n <= size; n++) {
+      const [port, peerPort, adminPort] = await freePorts(3);
+      cluster.members.push(
+        new Member(cluster, n, [port!, peerPorts[n - 1] ?? peerPort!, adminPort!]),
+      );
+    }
     return cluster;
   }
 

@@ -13,9 +13,19 @@ import { readContents, repeatSessions, type ServerData } from './server-data.ts'
 export const RELEASES: readonly string[] = RELEASED;
 /** Scheduled backups, library backups and checkpoints exist since 0.4. */
 export const RELEASES_WITH_BACKUPS = RELEASES.slice(RELEASED.indexOf('de3bbbd'));
+export const RELEASES_WITH_RUN = RELEASES.slice(RELEASED.indexOf('0fc000e'));
 
 type SampleName =
-  'server' | 'server-killed' | 'server-backup' | 'library' | 'library-backup' | 'checkpoint';
+  | 'server'
+  | 'server-killed'
+  | 'server-backup'
+  | 'library'
+  | 'library-backup'
+  | 'checkpoint'
+  | 'lagging'
+  | 'run-three'
+  | 'run-one'
+  | 'run-backup';
 
 interface Expected {
   readonly server: ServerData;
@@ -26,11 +36,15 @@ interface Expected {
 
 const samples = join(import.meta.dirname, '../../compat/samples');
 
+export function sampleFile(release: string, name: SampleName): string {
+  return join(samples, release, `${name}.tar.br`);
+}
+
 export class Sample implements Disposable {
   readonly directory = temporaryDirectory();
 
   constructor(release: string, name: SampleName) {
-    unpack(join(samples, release, `${name}.tar.br`), this.directory);
+    unpack(sampleFile(release, name), this.directory);
   }
 
   [Symbol.dispose](): void {

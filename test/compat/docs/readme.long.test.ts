@@ -56,16 +56,9 @@ class Newcomer {
     const [, line = '', file = ''] = /`([^`]*node (\w+\.mjs)[^`]*)`/.exec(paragraph)!;
     writeFileSync(join(this.#project, file), text);
     if (line.endsWith(' a')) return this.#runReplicas(line);
-    const hasSqlite = `node -p "'serialize' in (process.getBuiltinModule('node:sqlite')?.DatabaseSync.prototype ?? {})"`;
-    if (paragraph.includes('Node 24.16') && (await this.#run(hasSqlite)).includes('false')) {
-      await expect(this.#run(line)).rejects.toThrow(
-        /INVALID_OPTION: kontiki\/sqlite needs .* Node 24\.16/,
-      );
-    } else {
-      expect((await this.#run(line)).split('\n')).toContain(
-        /^console\.log.* \/\/ (.*)/m.exec(text)![1],
-      );
-    }
+    expect((await this.#run(line)).split('\n')).toContain(
+      /^console\.log.* \/\/ (.*)/m.exec(text)![1],
+    );
   }
 
   async leave(): Promise<void> {

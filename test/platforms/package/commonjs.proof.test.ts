@@ -21,12 +21,14 @@ async function node(...args: string[]): Promise<string> {
 beforeAll(async () => {
   writeFileSync(join(folder, 'package.json'), '{}');
   const jest = ['--ignore-scripts', '--no-audit', 'jest29@npm:jest@29', 'jest30@npm:jest@30'];
-  await promisify(execFile)('npm', ['install', '--prefix', folder, ...jest]);
+  // Jest can't require NestJS 12, which is an ES module.
+  const nest = ['@nestjs/common@11', '@nestjs/core@11'];
+  await promisify(execFile)('npm', ['install', '--prefix', folder, ...jest, ...nest]);
   const modules = join(folder, 'node_modules');
   mkdirSync(join(modules, 'kontiki'));
   for (const name of ['dist', 'package.json'])
     cpSync(join(root, name), join(modules, 'kontiki', name), { recursive: true });
-  for (const name of ['croner', '@lmdb', '@nestjs', 'fastify'])
+  for (const name of ['croner', '@lmdb', 'fastify'])
     symlinkSync(join(root, 'node_modules', name), join(modules, name));
 }, TIMEOUT_MS);
 

@@ -14,7 +14,7 @@ const ROLLED_BACK = '`TIMEOUT`; it is rolled back';
 // biome-ignore format: one row a line
 const SQLITE: readonly Row[] = [
   ['library/node/transactions/request', 'SQLite: the time of a transaction', '{HOLD_MS seconds}, or its [`holdMs`](sqlite-database.md#options-of-a-transaction) of up to {HOLD_MS_MAX seconds}', ROLLED_BACK],
-  ['library/node/transactions/request', 'SQLite: the time of a transaction with [`extendHold`](libsql.md#transactions-and-the-write-lock), as under the preload', '{LONG_HOLD_MS seconds}, with at most {HOLD_MS seconds} between two statements', ROLLED_BACK],
+  ['library/node/transactions/request', 'SQLite: the time of a transaction with [`extendHold`](libsql.md#transactions-and-the-write-lock)', '{LONG_HOLD_MS seconds}, with at most {HOLD_MS seconds} between two statements', ROLLED_BACK],
   ['library/node/transactions/request', 'SQLite: the time of a migration', '{LONG_HOLD_MS seconds}, or the `holdMs` of [its lock](libsql.md#the-migration-lock)', ROLLED_BACK],
   ['library/sqlite/machine/drafts', "SQLite: a transaction's statements that write, with their parameters, as JSON", '{TRANSACTION_BYTES_MAX bytes}. A BLOB counts a third more than its size. The number of changed rows has no limit', '`TOO_LARGE`; it is rolled back'],
   ['library/node/transactions/request', 'SQLite: the result of a transaction with an idempotency key', '{RESULT_BYTES_MAX bytes}', '`INVALID_RESULT`; it is rolled back'],

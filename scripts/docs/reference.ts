@@ -28,7 +28,6 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'readiness()': ['library/node/open/system-readiness ReadinessOptions'],
   'the probes of kontiki/fastify': ['library/frameworks/probes ProbeRoutes'],
   'serveRequests()': ['library/app/serve/service ServeOptions'],
-  'replicateSqliteFile()': ['library/app/preload/replicate FileOptions'],
   'createConsole()': ['library/frameworks/console ConsoleOptions'],
   backups: ['library/node/backups/options BackupSettings'],
   checkpoint: ['library/stores/checkpoint-options CheckpointSettings'],

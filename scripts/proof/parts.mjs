@@ -178,7 +178,7 @@ export function proofParts(isNight) {
     },
     platforms: {
       deployment: step(120, platform('deployment')),
-      'app-chart': step(45, platform('with-disks', 'unedited')),
+      'app-chart': step(45, platform('with-disks', 'shop')),
       'run-chart': step(45, platform('with-disks', 'run', 'run-compose')),
       seats: step(45, platform('with-disks', 'seats', 'corrections', 'compose')),
       chart: step(120, platform('server', 'kubernetes', 'kubernetes-dns-cache')),

@@ -1,5 +1,5 @@
 // Third parties' applications on three nodes, by the manual. Arguments choose parts, with the library or under `kontiki run`:
-//   npx tsx test/platforms/applications.ts strapi directus ghost nocodb payload list
+//   npx tsx test/platforms/applications.ts payload
 //   npx tsx test/platforms/applications.ts run-ghost run-directus run-pocketbase run-prisma
 // It installs them from the registry, and runs them in a network namespace with only loopback, which needs root.
 // KONTIKI_APPLICATIONS names a folder that keeps the installations for the next run. After a failure the logs stay.
@@ -7,30 +7,26 @@
 import { spawnSync } from 'node:child_process';
 import { dirname, join, resolve } from 'node:path';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
-import { DIRECTUS } from './applications/directus.ts';
 import { surviveFaults } from './applications/faults.ts';
-import { GHOST } from './applications/ghost.ts';
-import { compareLists } from './applications/list.ts';
-import { NOCODB } from './applications/nocodb.ts';
 import { PAYLOAD } from './applications/payload.ts';
 import { install, type Product } from './applications/product.ts';
-import { STRAPI } from './applications/strapi.ts';
 import { surviveUnderRun, type Unedited } from './applications/under-run.ts';
 import { UNEDITED } from './applications/unedited.ts';
 
 interface Part {
-  /** Parts with the same name share an installation. */
+  /** The folder of its installation. */
   readonly name: string;
   install(folder: string): Promise<void> | void;
   run(folder: string): Promise<unknown>;
 }
 
-function withLibrary(
-  product: Product,
-  run: (product: Product, folder: string) => Promise<unknown> = surviveFaults,
-): Part {
+function withLibrary(product: Product): Part {
   const { name } = product;
-  return { name, install: folder => install(product, folder), run: folder => run(product, folder) };
+  return {
+    name,
+    install: folder => install(product, folder),
+    run: folder => surviveFaults(product, folder),
+  };
 }
 
 function underRun(product: Unedited): [string, Part] {
@@ -38,12 +34,7 @@ function underRun(product: Unedited): [string, Part] {
 }
 
 const PARTS: Record<string, Part> = {
-  strapi: withLibrary(STRAPI),
-  directus: withLibrary(DIRECTUS),
-  ghost: withLibrary(GHOST),
-  nocodb: withLibrary(NOCODB),
   payload: withLibrary(PAYLOAD),
-  list: withLibrary(STRAPI, compareLists),
   ...Object.fromEntries(UNEDITED.map(underRun)),
 };
 const INSIDE = '--inside';

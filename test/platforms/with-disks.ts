@@ -1,5 +1,5 @@
 // Applications with disks on the real platforms, by the commands of the manual. Arguments choose parts:
-//   npx tsx test/platforms/with-disks.ts unedited seats corrections compose run run-compose
+//   npx tsx test/platforms/with-disks.ts shop seats corrections compose run run-compose
 // Needs root, minio, sqlite3, Go and the programs that lab/lab.ts names. After a failure the logs stay.
 
 import { join } from 'node:path';
@@ -11,13 +11,13 @@ import { liveWithCorrections } from './with-disks/corrections.ts';
 import { buildPocketBase, buildSeats, buildShop } from './with-disks/projects.ts';
 import { liveUnderRun, liveUnderRunOnCompose } from './with-disks/run.ts';
 import { liveAsSeats } from './with-disks/seats.ts';
-import { liveUnedited } from './with-disks/unedited.ts';
+import { liveAsShop } from './with-disks/shop.ts';
 
 const kubernetes = (nodes: number) => (directory: string, images: string) =>
   Lab.kubernetes(directory, { images, nodes, dnsCacheSeconds: 0 });
 
 const PARTS = {
-  unedited: { build: buildShop, start: kubernetes(3), live: liveUnedited },
+  shop: { build: buildShop, start: kubernetes(3), live: liveAsShop },
   seats: { build: buildSeats, start: kubernetes(3), live: liveAsSeats },
   corrections: { build: buildSeats, start: kubernetes(1), live: liveWithCorrections },
   run: { build: buildPocketBase, start: kubernetes(1), live: liveUnderRun },

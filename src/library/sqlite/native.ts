@@ -63,7 +63,6 @@ interface NativeModule {
 let loaded: NativeModule | undefined;
 
 export function sqlite(): NativeModule {
-  // A copy, because replicateSqliteFile() replaces the module's class by one that refuses the file to import.
   loaded ??= { ...(process.getBuiltinModule?.('node:sqlite') as NativeModule) };
   const { setAuthorizer, serialize } = loaded.DatabaseSync?.prototype ?? {};
   if (setAuthorizer !== undefined && serialize !== undefined) return loaded;

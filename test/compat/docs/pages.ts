@@ -22,7 +22,7 @@ export const WITH_OWN_TESTS = [
   'guide/orms',
   'guide/web-app',
   'guide/existing-app',
-  'reference/preload',
+  'operate/from-preload',
   'guide/payload',
   'operate/deploy-with-disks',
   'operate/deploy-run',

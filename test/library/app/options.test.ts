@@ -1,5 +1,6 @@
 // The calls of kontiki/app that need no process of their own.
 
+import { existsSync } from 'node:fs';
 import { describe, expect, test, vi } from 'vitest';
 import { invalid } from '../../../src/core/base/check-options.ts';
 import { KontikiError } from '../../../src/core/base/errors.ts';
@@ -8,20 +9,19 @@ import {
   replicateSqliteFile,
   serveRequests,
 } from '../../../src/library/app/index.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 
-describe.runIf(hasSqlite())('replicateSqliteFile()', () => {
-  test.each([
-    ['release', 7],
-    ['dataDir', undefined],
-    ['file', ':memory:'],
-    ['holdMs', 0],
-    ['adminPort', 'x'],
-    ['machine', {}],
-  ])('refuses the %s %j at once', (name, value) => {
-    const options = { name: 'blog', file: 'app.db', dataDir: 'data', [name]: value };
-    expect(() => replicateSqliteFile(options)).toThrow(name);
-  });
+test('replicateSqliteFile() names the page with the steps to kontiki run', () => {
+  const page = 'docs/operate/from-preload.md';
+  expect(() => replicateSqliteFile({ name: 'blog', file: 'app.db' })).toThrow(page);
+  expect(existsSync(page)).toBe(true);
+});
+
+test.each([
+  ['adminPort', 'x'],
+  ['timeoutMs', 0],
+  ['file', 'app.db'],
+])('serveRequests() refuses the %s %j', async (name, value) => {
+  await expect(serveRequests({ health() {} } as never, { [name]: value })).rejects.toThrow(name);
 });
 
 test('serveRequests() refuses a node that was not awaited', async () => {

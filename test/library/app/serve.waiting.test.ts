@@ -3,9 +3,11 @@
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
+import { get } from 'node:https';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { selfSigned } from '../../../src/core/tls/self-signed.ts';
 import { Sandbox } from '../../compat/programs/sandbox.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
@@ -155,6 +157,57 @@ test('a server for HTTP/2 that listens before the call is found, and its event s
   await once(events, 'data');
   await Promise.all([once(session, 'goaway'), program.kill('SIGTERM')]);
   expect(program.signal).toBe('SIGTERM');
+});
+
+test.each(['https', 'request', 'stream'])(
+  'a server for HTTPS or HTTP/2 (%s) has probes, and finishes its requests on SIGTERM',
+  async kind => {
+    const { cert: ca, key } = selfSigned(['127.0.0.1'], 1);
+    const listen = `
+      const create = ${kind === 'https' ? "(await import('node:https')).createServer" : 'http2.createSecureServer'};
+      const server = create(${JSON.stringify({ cert: ca, key })});
+      if (${kind === 'stream'})
+        server.on('stream', (stream, headers) => (stream.respond(), answer({ url: headers[':path'] }, stream)));
+      else server.on('request', answer);
+      await once(server.listen(process.env.PORT, '127.0.0.1'), 'listening');`;
+    const { program, port, stopsListening } = await start(SERVE, listen);
+    const url = `https://127.0.0.1:${port}`;
+    const session = kind === 'https' ? null : connectHttp2(url, { ca });
+    const fetch = async (path: string): Promise<string> =>
+      session === null
+        ? text((await once(get(url + path, { ca, agent: false }), 'response'))[0])
+        : text(session.request({ ':path': path }));
+    await expect.poll(() => fetch('/ready')).toBe('ok');
+    const slow = fetch('/slow');
+    await program.says('open /slow');
+    const killed = program.kill('SIGTERM');
+    await (session === null ? stopsListening() : once(session, 'goaway'));
+    program.type('\n');
+    expect(await slow).toBe('done');
+    await killed;
+  },
+);
+
+test("a migration finishes before the application's own handler gets SIGTERM", async () => {
+  sandbox.write(
+    'migrates.mjs',
+    `import { setTimeout as pause } from 'node:timers/promises';
+    import { joinCluster } from 'kontiki';
+    import { runMigrations, serveRequests } from 'kontiki/app';
+    import { database, sqliteDatabase } from 'kontiki/sqlite';
+    const node = await joinCluster({ name: 'orders', machine: sqliteDatabase(), dataDir: 'data' });
+    await serveRequests(node);
+    process.on('SIGTERM', () => process.exit());
+    await runMigrations(node, async () => {
+      await database(node).run('CREATE TABLE users_backup (email)');
+      process.kill(process.pid, 'SIGTERM');
+      await pause(1000);
+      await database(node).run('ALTER TABLE users_backup RENAME TO users');
+      console.log('migrated');
+    });`,
+  );
+  const program = sandbox.start('migrates.mjs', [], { KONTIKI_ISOLATED: 'true' });
+  expect(await program.ended()).toContain('migrated');
 });
 
 test('without a database, /ready keeps passing while the cluster has trouble', async () => {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { MigrationLock } from '../../../src/library/node/transactions/migration-lock.ts';
 import { type LockCommand, LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
 import { VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
-import { failure, outcomeOf } from './lone-writer.ts';
+import { outcomeOf } from './lone-writer.ts';
 
 const OTHER = { name: 'locks/migration', id: '2/other', ttlMs: 7000 };
 
@@ -22,8 +22,6 @@ function setUp() {
   /** The commands of this node with their times, such as `claim 0`. */
   const sent: string[] = [];
   const warnings: string[] = [];
-  /** The next linearizable reads fail with these. */
-  const readErrors: Error[] = [];
   let index = 0;
   const apply = (command: LockCommand) => {
     table.apply({ index: ++index, term: 1 }, command);
@@ -33,7 +31,7 @@ function setUp() {
     id: 1,
     clock,
     random: () => 0.5,
-    catchUp: async () => readErrors.length > 0 && Promise.reject(readErrors.shift()),
+    catchUp: async () => {},
     lockTable: () => table,
     async proposeLock(command) {
       sent.push(`${command.do} ${clock.now()}`);
@@ -48,7 +46,6 @@ function setUp() {
     lock,
     sent,
     warnings,
-    readErrors,
     take: () => lock.take(5000, 60_000),
     other: (verb: 'claim' | 'release') => apply({ do: verb, ...OTHER }),
     holder: () => table.holder(OTHER.name)?.id[0],
@@ -93,15 +90,6 @@ test.each([
   },
 );
 
-test('verify() repeats its read after a transient error, and fails with any other', async () => {
-  const { clock, readErrors, take } = setUp();
-  const held = await take();
-  readErrors.push(failure('NO_LEADER'), failure('STOPPED'));
-  const outcome = outcomeOf(held.verify());
-  await clock.advance(100);
-  expect(await outcome).toBe('STOPPED not-applied');
-});
-
 test('close() leaves the queue, and fails the migrator that waits', async () => {
   const { clock, lock, take, other, holder } = setUp();
   other('claim');
@@ -123,8 +111,7 @@ test('a wait for the lock is reported after five seconds, and logged every ten',
   await clock.advance(1);
   expect(lock.longWait).toContain('until app-2 has ended');
   await clock.advance(15_000);
-  const logged = `${lock.longWait} If that node is a worker with replicateSqliteFile(), lower its holdMs to shorten its start.`;
-  expect(warnings).toEqual([logged, logged]);
+  expect(warnings).toEqual([lock.longWait, lock.longWait]);
 });
 
 test('applied entries start no timer while no node has or wants the lock', () => {

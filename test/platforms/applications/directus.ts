@@ -1,11 +1,11 @@
 // Directus 12 with one collection. It runs without its admin pages, whose package the registry lacks in this version.
 
-import { call, commandOfRow, filesOf, PRELOAD_PAGE, type Product, writeFiles } from './product.ts';
+import { call } from './product.ts';
 
 const TOKEN = 'only-for-this-trial';
 export const ADMIN = { authorization: `Bearer ${TOKEN}` };
 
-export const DIRECTUS: Product = {
+export const DIRECTUS = {
   name: 'directus',
   manifest: {
     name: 'directus-trial',
@@ -39,20 +39,17 @@ export const DIRECTUS: Product = {
     ADMIN_PASSWORD: TOKEN,
     ADMIN_TOKEN: TOKEN,
   },
-  create: project =>
-    writeFiles(project, { 'uploads/.keep': '', 'extensions/.keep': '', ...filesOf(PRELOAD_PAGE) }),
-  command: () => commandOfRow('Directus'),
-  async prepare(urls) {
+  async prepare([url]: readonly string[]) {
     const id = { is_primary_key: true, has_auto_increment: true };
     const fields = [
       { field: 'id', type: 'integer', schema: id },
       { field: 'title', type: 'string', schema: {} },
     ];
-    await call(`${urls[0]}/collections`, { collection: 'articles', schema: {}, fields }, ADMIN);
-    for (const url of urls) await call(`${url}/utils/cache/clear?system`, {}, ADMIN);
+    await call(`${url}/collections`, { collection: 'articles', schema: {}, fields }, ADMIN);
+    await call(`${url}/utils/cache/clear?system`, {}, ADMIN);
   },
-  add: (url, title) => call(`${url}/items/articles`, { title }, ADMIN),
-  async titles(url, page) {
+  add: (url: string, title: string) => call(`${url}/items/articles`, { title }, ADMIN),
+  async titles(url: string, page: number) {
     const path = `/items/articles?sort=id&limit=100&page=${page}`;
     const { data } = await call<{ data: { title: string }[] }>(url + path, undefined, ADMIN);
     return data.map(({ title }) => title);

@@ -1,8 +1,6 @@
 // Three replicas start at once and get traffic. Their leader is killed and returns, and then all restart in turn.
 
 import assert from 'node:assert/strict';
-import { statSync } from 'node:fs';
-import { join } from 'node:path';
 import { pause, until } from '../../support/process-wait.ts';
 import { leaderOf, type Server, startThree, WAIT_MS } from './processes.ts';
 import { createProject, type Product } from './product.ts';
@@ -15,10 +13,6 @@ const NOISE_MS = 500;
 export async function surviveFaults(product: Product, folder: string): Promise<object> {
   createProject(product, folder);
   const servers = await startThree(product, folder);
-  await product.prepare?.(
-    servers.map(({ url }) => url),
-    folder,
-  );
   const traffic = new Traffic(product, servers);
   await traffic.progress();
 
@@ -34,12 +28,10 @@ export async function surviveFaults(product: Product, folder: string): Promise<o
   for (const server of servers) {
     const restart = async (): Promise<void> => {
       await server.stop('SIGTERM');
-      if (!product.leavesDatabaseOpen)
-        assert.doesNotMatch(server.log, /exits before its node has closed/);
+      assert.doesNotMatch(server.log, /exits before its node has closed/);
       await server.start();
     };
     restartsMs.push(await traffic.longestPause(restart));
-    assert.doesNotMatch(server.log, /other writes wait for the end of this start/);
   }
   await traffic.stop();
 
@@ -49,13 +41,10 @@ export async function surviveFaults(product: Product, folder: string): Promise<o
     assert.deepEqual(lost, [], `the acknowledged writes that ${url} lacks`);
     assert.equal(new Set(stored).size, stored.length, 'no write is stored twice');
   }
-  // NocoDB creates an empty one itself.
-  const file = statSync(join(folder, 'data.db'), { throwIfNoEntry: false });
-  assert(!file?.size, "the application's file is not written");
   const figures = { writes: traffic.acknowledged.length, failedAtCrash, crashMs, restartsMs };
   const failedAtRestarts = traffic.failures;
   assert(
-    product.leavesDatabaseOpen || Math.max(...restartsMs) <= crashMs + NOISE_MS,
+    Math.max(...restartsMs) <= crashMs + NOISE_MS,
     `a restart pauses writes for longer than a crash: ${JSON.stringify(figures)}`,
   );
   return { ...figures, failedAtRestarts };

@@ -1,11 +1,9 @@
 // Ghost 6, which has Knex 2, with its admin API.
 
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { until } from '../../support/process-wait.ts';
-import { Server, WAIT_MS } from './processes.ts';
-import { call, commandOfRow, filesOf, PRELOAD_PAGE, type Product, writeFiles } from './product.ts';
+import { WAIT_MS } from './processes.ts';
+import { call, type Product } from './product.ts';
 
 const SITE = 'http://127.0.0.1:8001';
 export const ADMIN = '/ghost/api/admin';
@@ -23,29 +21,15 @@ const VARIABLES = {
   security__staffDeviceVerification: 'false',
 };
 
-let session: Record<string, string> = {};
-
-export const GHOST: Product = {
-  name: 'ghost',
+export const GHOST = {
   unpacks: 'ghost@6.65.0',
-  // Only the run on a file needs the native driver, and Ghost's own version of it has no binary in its package.
+  // Ghost's own version of the driver has no binary in its package.
   manifest: {
     optionalDependencies: { 'better-sqlite3': '13.2.0' },
     devDependencies: {},
     overrides: { 'better-sqlite3': '$better-sqlite3' },
   },
   variables: VARIABLES,
-  leavesDatabaseOpen: true,
-  create: project => writeFiles(project, filesOf(PRELOAD_PAGE)),
-  command: () => commandOfRow('Ghost'),
-  async prepare(urls, folder) {
-    for (const url of urls) await booted(url);
-    session = await signIn(urls[0]!);
-    const answer = await duplicateLabel(urls[1]!, urls[2]!, session);
-    assert.equal(answer.status, 422);
-    assert.deepEqual(answer, await duplicateLabelOnFile(folder));
-  },
-  ...postsOf(() => session),
 };
 
 export function postsOf(headers: () => object): Pick<Product, 'add' | 'titles'> {
@@ -81,27 +65,4 @@ export async function signIn(url: string): Promise<Record<string, string>> {
   const response = await post(`${url}${ADMIN}/session/`, login, { origin: SITE });
   assert(response.ok, await response.text());
   return { origin: SITE, cookie: response.headers.get('set-cookie')!.split(';')[0]! };
-}
-
-/** Ghost recognizes the duplicate by the fields of the driver's error. */
-async function duplicateLabel(first: string, second: string, headers: Record<string, string>) {
-  const body = { labels: [{ name: 'twice' }] };
-  await call(`${first}${ADMIN}/labels/`, body, headers);
-  const response = await post(`${second}${ADMIN}/labels/`, body, headers);
-  const { errors } = (await response.json()) as { errors: object[] };
-  return { status: response.status, errors: errors.map(error => ({ ...error, id: null })) };
-}
-
-async function duplicateLabelOnFile(folder: string): Promise<object> {
-  rmSync(join(folder, 'plain.db'), { force: true });
-  const variables = {
-    ...VARIABLES,
-    database__connection__filename: 'plain.db',
-    server__port: '8000',
-  };
-  const server = new Server(folder, 0, 'node index.js', variables);
-  await server.start(`${ADMIN}/site/`);
-  const answer = await duplicateLabel(server.url, server.url, await signIn(server.url));
-  await server.stop('SIGKILL');
-  return answer;
 }

@@ -68,14 +68,10 @@ export class Server {
   }
 }
 
-export async function startThree(
-  product: Product,
-  folder: string,
-  variables: NodeJS.ProcessEnv = {},
-): Promise<Server[]> {
+export async function startThree(product: Product, folder: string): Promise<Server[]> {
   const servers = [1, 2, 3].map(n => {
     const command = product.command().replace('start.sh 1', `start.sh ${n}`);
-    return new Server(folder, n, command, { ...product.variables, ...variables });
+    return new Server(folder, n, command, product.variables);
   });
   await Promise.all(servers.map(server => server.start()));
   return servers;

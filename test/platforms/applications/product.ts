@@ -4,10 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { root } from '../../../scripts/lib.mjs';
-import { filesOf as namedBlocksOf, sharedFiles, textOf } from '../../compat/docs/pages.ts';
+import { filesOf as namedBlocksOf, sharedFiles } from '../../compat/docs/pages.ts';
 
-export const PRELOAD_PAGE = 'docs/reference/preload.md';
-const DRIVERS_PAGE = 'docs/reference/app-drivers.md';
 /** The package that the manual adds to each project. */
 const ADDED = '@aws-sdk/client-s3';
 
@@ -19,14 +17,10 @@ export interface Product {
   /** Files by their path in the installation, which replace what can't be installed or would call the internet. */
   readonly stubs?: Record<string, string>;
   readonly variables: Record<string, string>;
-  /** It exits at SIGTERM without closing its database, which the cluster sees as a crash. */
-  readonly leavesDatabaseOpen?: true;
   /** Writes the project. */
   create(project: string): void;
   /** The line of the manual that starts node 1. */
   command(): string;
-  /** Runs once the three nodes are ready. */
-  prepare?(urls: readonly string[], folder: string): Promise<void>;
   add(url: string, title: string): Promise<unknown>;
   /** The titles of one page of 100, from 1 on. */
   titles(url: string, page: number): Promise<string[]>;
@@ -41,12 +35,6 @@ export function writeFiles(folder: string, files: Record<string, string>): void 
 
 /** The named blocks of a page, and the files that all guides to SQLite share. */
 export const filesOf = (page: string) => ({ ...sharedFiles(), ...namedBlocksOf(page) });
-
-export function commandOfRow(title: string): string {
-  return new RegExp(`^\\| ${title} \\|.*\`(sh start\\.sh 1 .*)\` \\|$`, 'm').exec(
-    textOf(PRELOAD_PAGE) + textOf(DRIVERS_PAGE),
-  )![1]!;
-}
 
 /** No install script runs, because they download from other hosts than the registry. */
 export function install(

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { compileSqlite3 } from '../../library/app/differential/native.ts';
+import { compileSqlite3 } from '../../library/sqlite/differential/native.ts';
 import { PRISMA_VERSION, runTool } from '../../library/sqlite/orms/packages.ts';
 import { DIRECTUS, ADMIN as DIRECTUS_ADMIN } from './directus.ts';
 import { ADMIN, GHOST, postsOf, signIn } from './ghost.ts';
@@ -57,7 +57,6 @@ const directus: Unedited = {
     rmSync(build, { recursive: true, force: true });
     await compileSqlite3(folder);
   },
-  prepare: ([url]) => DIRECTUS.prepare!([url!], ''),
   async change(first) {
     type Data<T> = { data: T };
     const admin = <T>(url: string, body?: object, method?: string) =>

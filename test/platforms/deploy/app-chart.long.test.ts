@@ -74,18 +74,10 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     const names = Object.keys({ ...variablesOf('import: true'), ...variablesOf('run: true') });
     const reference = textOf('docs/reference/helm-app.md');
     expect(names.filter(name => !reference.includes(`\`${name}\``))).toEqual([]);
-    for (const guide of ['guide/orms', 'reference/preload']) {
-      const pages = [guide, 'guide/prepare-project'].map(name => `docs/${name}.md`);
-      const code = pages.flatMap(page => samplesOf(page, 'js')).map(({ text }) => text);
-      for (const name of [
-        'DATA_DIR',
-        'IMPORT_FROM',
-        'BACKUP_BUCKET',
-        'BACKUP_PREFIX',
-        'BACKUP_DIR',
-      ])
-        expect(code.join()).toContain(name);
-    }
+    const pages = ['docs/guide/orms.md', 'docs/guide/prepare-project.md'];
+    const code = pages.flatMap(page => samplesOf(page, 'js')).map(({ text }) => text);
+    for (const name of ['DATA_DIR', 'IMPORT_FROM', 'BACKUP_BUCKET', 'BACKUP_PREFIX', 'BACKUP_DIR'])
+      expect(code.join()).toContain(name);
   });
 
   test('kontiki run gets its directory, location, release and probes', () => {

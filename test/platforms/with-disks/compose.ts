@@ -1,4 +1,4 @@
-// The unedited application with Compose, under writes, through an import, a release with a migration and a lost volume.
+// The application with Knex with Compose, under writes, through an import, a release with a migration and a lost volume.
 
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';

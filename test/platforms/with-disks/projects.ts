@@ -10,17 +10,21 @@ import { buildImage } from '../lab/lab.ts';
 
 export const OLD_SEATS = 1000;
 
-/** It knows nothing of Kontiki. */
-const SERVER = `
-  import express from 'express';
+const SEED = `
   import knex from 'knex';
 
   const db = knex({ client: 'better-sqlite3', connection: { filename: 'data.db' }, useNullAsDefault: true });
   await db.migrate.latest();
-  if (process.argv[2] === 'seed') {
-    await db.batchInsert('seats', Array.from({ length: ${OLD_SEATS} }, (_, i) => ({ id: 'old' + i, owner: 'Bo' })), 100);
-    process.exit();
-  }
+  await db.batchInsert('seats', Array.from({ length: ${OLD_SEATS} }, (_, i) => ({ id: 'old' + i, owner: 'Bo' })), 100);
+  await db.destroy();`;
+
+const SERVER = `
+  import express from 'express';
+  import { serveRequests } from 'kontiki/app';
+  import { node } from './cluster.js';
+
+  await serveRequests(node);
+  const { db } = await import('./db.js');
   const app = express().use(express.text());
   app.get('/seats', async (_, response) => response.json(await db('seats')));
   app.put('/seats/:id', async ({ params: { id }, body }, response) =>
@@ -32,19 +36,23 @@ const CREATE = "db.schema.createTable('seats', t => (t.text('id').primary(), t.t
 /** Knex rebuilds the table for the second change. */
 const ALTER = `db.schema.alterTable('seats', t => (t.integer('price'), t.text('owner').notNullable().alter()))`;
 
-/** An unedited Express and Knex application with a database. shop:2 has a migration, and shop:3 crashes once it has joined. */
+/** An Express and Knex application with a database. shop:2 has a migration, and shop:3 crashes once it has joined. */
 export function buildShop(project: string, images: string): void {
   const write = (name: string, text: string) => writeFileSync(join(project, name), text);
   mkdirSync(join(project, 'migrations'), { recursive: true });
   write('package.json', '{ "type": "module" }');
   write('server.js', SERVER);
+  write('seed.js', SEED);
   write('migrations/1.js', migration(CREATE));
   install(project, 'express@5', 'knex@3.3', 'better-sqlite3@13', '@aws-sdk/client-s3');
-  execFileSync(process.execPath, ['server.js', 'seed'], { cwd: project });
+  execFileSync(process.execPath, ['seed.js'], { cwd: project });
 
   write('backups.mjs', sharedFiles()['backups.mjs']!);
+  const recipes = samplesOf('docs/guide/orms.md', 'js');
   const blocks = [
-    ...samplesOf('docs/reference/preload.md', 'js', 'dockerfile'),
+    recipes.find(({ text }) => text.startsWith('// cluster.js'))!,
+    recipes.find(({ text }) => text.startsWith('// db.js') && text.includes('knexClient('))!,
+    ...samplesOf('docs/guide/web-app.md', 'dockerfile'),
     ...samplesOf('docs/operate/deploy-with-disks.md', 'gitignore', 'yaml'),
   ];
   for (const { text } of blocks) write(/^\S+ (\S+)/.exec(text)![1]!, text);

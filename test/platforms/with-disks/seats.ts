@@ -1,4 +1,4 @@
-// The seats example with the chart, on a real Kubernetes and under writes: the steps that unedited.ts leaves out.
+// The seats example with the chart, on a real Kubernetes and under writes: the steps that shop.ts leaves out.
 
 import assert from 'node:assert/strict';
 import { eventually, step } from '../deployment/steps.ts';

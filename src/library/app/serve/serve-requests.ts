@@ -7,7 +7,7 @@ import { SERVE_OPTIONS, type ServeOptions, Service, settingsOf } from './service
 
 export type { ServeOptions };
 
-let served: { readonly node: object; readonly attached: Promise<void> } | null = null;
+let served: { readonly node: object; readonly started: Promise<void> } | null = null;
 
 /**
  * Answers the probes on this process's HTTP servers, and with sqliteDatabase() runs each request within withRequest(). On
@@ -23,7 +23,7 @@ export async function serveRequests<M extends AnyStateMachine>(
   if (typeof node?.health !== 'function')
     throw wrongValue('node', node, 'the result of `await joinCluster()`');
   checkNames(options, SERVE_OPTIONS);
-  served ??= { node, attached: new Service(settingsOf(options)).attach(node) };
+  served ??= { node, started: new Service(node, settingsOf(options)).start() };
   if (served.node !== node) throw invalid('serveRequests() serves one node in a process.');
-  await served.attached;
+  await served.started;
 }

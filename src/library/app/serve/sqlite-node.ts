@@ -4,7 +4,7 @@ import type { KontikiNode } from '../../node/runtime/node.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
 import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
 
-export type SqliteNode = KontikiNode<SqliteDatabase>;
+type SqliteNode = KontikiNode<SqliteDatabase>;
 
 export function hasDatabase(node: { readonly writer: unknown }): node is SqliteNode {
   return writerOf(node) !== null;

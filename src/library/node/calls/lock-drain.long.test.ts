@@ -6,8 +6,7 @@ import { seedRange } from '../../../../test/support/proof.ts';
 import { hasSqlite } from '../../../../test/support/requirements.ts';
 import { seedsIn } from '../../../../test/support/storm-seeds.ts';
 import { seededRandom } from '../../../verify/testing/virtual-clock.ts';
-import { migrate } from '../../sqlite/drivers/libsql/migration-lock.ts';
-import { sqliteDatabase } from '../../sqlite/index.ts';
+import { sqliteDatabase, withMigrationLock } from '../../sqlite/index.ts';
 import { SharedStates } from '../machine/dev-checks.ts';
 
 const DRAIN_MS = 20_000;
@@ -15,7 +14,7 @@ const DRAIN_MS = 20_000;
 const SLACK_MS = 500;
 /** The longest round of elected work. */
 const ROUND_MS = 3000;
-const MIGRATORS = [undefined, 'call', 'start that migrates', 'idle start', 'queued call'] as const;
+const MIGRATORS = [undefined, 'call', 'known release', 'queued call'] as const;
 
 async function service({ hasDatabase = false } = {}) {
   const cluster = new NodeCluster();
@@ -43,8 +42,12 @@ async function service({ hasDatabase = false } = {}) {
     }
   };
   /** Runs `work` between two statements of a migration. Resolves to true if the second has succeeded. */
-  const migrated = (sql: string, work: () => Promise<unknown>, { id = 1, isStart = false } = {}) =>
-    migrate(
+  const migrated = (
+    sql: string,
+    work: () => Promise<unknown>,
+    { id = 1, release = undefined as string | undefined } = {},
+  ) =>
+    withMigrationLock(
       cluster.node(id) as never,
       async client => {
         await client.execute(sql);
@@ -52,7 +55,7 @@ async function service({ hasDatabase = false } = {}) {
         await client.execute('CREATE TABLE IF NOT EXISTS last (n)');
         return true;
       },
-      { isStart, holdMs: 20 * DRAIN_MS },
+      { release, holdMs: 20 * DRAIN_MS },
     );
   /** Resolves to the time until the node has closed. `closeHook` runs as one of Fastify's does. */
   const shutDown = async (
@@ -157,14 +160,15 @@ test.each(seedsIn(seedRange({ ci: '1-15', proof: '1-300' })))(
       const [kind, work] = Object.entries(young)[between(0, 5)]!;
       begin(`${kind} ${n}`, work);
     }
-    const isStart = migrator?.includes('start') === true;
     if (migrator === 'call') begin(migrator, (_, ms) => migrated('SELECT 1', () => sleep(ms)));
-    else if (migrator === 'start that migrates')
-      begin(migrator, (_, ms) => migrated('CREATE TABLE t (n)', () => sleep(ms), { isStart }));
-    else if (migrator !== undefined) {
-      if (!isStart) migrated('SELECT 1', forever, { id: 2 }).catch(() => {});
+    else if (migrator === 'known release') {
+      // The second migrator of a release keeps no write lock.
+      void migrated('SELECT 1', async () => {}, { release: 'v1' });
+      begin(migrator, (_, ms) => migrated('SELECT 1', () => sleep(ms), { release: 'v1' }));
+    } else if (migrator === 'queued call') {
+      migrated('SELECT 1', forever, { id: 2 }).catch(() => {});
       beforeSignal(2000)
-        .then(() => migrated('SELECT 1', forever, { isStart }))
+        .then(() => migrated('SELECT 1', forever))
         .catch(() => {});
     }
     if (random() < 0.5)

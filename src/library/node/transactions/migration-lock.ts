@@ -40,13 +40,10 @@ export interface HeldMigrationLock {
   check(): void;
   /** Renews the migration lock if that is due, and then checks it. */
   confirm(): Promise<void>;
-  /** As check(), on a linearizable read. It waits until the cluster answers. */
-  verify(): Promise<void>;
   /** Gives the lock up as soon as `isIdle` returns true while another migrator waits. */
   yieldWhen(isIdle: () => boolean): void;
-  /** Makes a shutdown wait for the release. Throws STOPPED if the node is closing, and does not wait for this migration already. */
+  /** Makes a shutdown wait for the release. Throws STOPPED if the node is closing. */
   protect(): void;
-  unprotect(): void;
   /** Never rejects. */
   release(): Promise<void>;
 }
@@ -124,13 +121,11 @@ export class MigrationLock {
       check,
       release,
       confirm: () => this.#renewIfDue(request).then(check),
-      verify: () => this.#catchUp().then(check),
       yieldWhen: isIdle => void (request.isIdle = isIdle),
       protect: () => {
-        if (this.#refusesNew && !request.isProtected) throw endedError(null, 'not-applied');
+        if (this.#refusesNew) throw endedError(null, 'not-applied');
         request.isProtected = true;
       },
-      unprotect: () => void (request.isProtected = false),
     };
   }
 
@@ -197,11 +192,7 @@ export class MigrationLock {
       if (now - holder.since >= waitMs) throw this.#timeoutError(request, waitMs);
       if (now < remindAt) continue;
       remindAt = now + REMIND_MS;
-      const wait = this.#describeHolder();
-      const advised =
-        wait &&
-        `${wait} If that node is a worker with replicateSqliteFile(), lower its holdMs to shorten its start.`;
-      warn(error?.text ?? advised ?? 'a migrator waits for the cluster.');
+      warn(error?.text ?? this.#describeHolder() ?? 'a migrator waits for the cluster.');
     }
   }
 
@@ -258,16 +249,6 @@ export class MigrationLock {
     }
   }
 
-  async #catchUp(): Promise<void> {
-    for (; ; await pause(this.#host.clock, TICK_MS)) {
-      try {
-        return void (await this.#host.catchUp());
-      } catch (error) {
-        if (!isTransient(error)) throw error;
-      }
-    }
-  }
-
   /** After a failure, the next tick tries again. */
   #release(id: string): Promise<void> {
     const ended = (): void => void this.#releases.delete(id);
@@ -282,7 +263,7 @@ export class MigrationLock {
     const [holder] = this.#queue;
     if (holder === undefined) return null;
     const name = this.#host.nameOf(requestInfo(this.#host.lockTable(), holder).node);
-    return `This node waits for the migration lock, until ${name} has ended its start or migration, or has been silent for ${holder.ttlMs} ms.`;
+    return `This node waits for the migration lock, until ${name} has ended its migration, or has been silent for ${holder.ttlMs} ms.`;
   }
 
   #timeoutError({ error: cause }: Request, waitMs: number): KontikiError {

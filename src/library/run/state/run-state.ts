@@ -70,7 +70,7 @@ export class RunState {
         sql.run('INSERT INTO kontiki_run_roster VALUES (?)', JSON.stringify(EMPTY_ROSTER));
       } else if (!tables.includes(POINTER_TABLE))
         throw new UnusableState(
-          'the data directory or the backup belongs to a program that uses Kontiki as a library or a preload. Write its database to a file with `kontiki backup export`, put that file at the path of --file, and use a new data directory and backup location.',
+          'the data directory or the backup belongs to a program that uses Kontiki as a library or a preload. Write its database to a file with `kontiki backup export`, put that file at the path of --file, and use a new data directory and backup location. After a preload, its numbers may need a correction (docs/operate/from-preload.md).',
         );
       try {
         checkedPointer(sql.all<Pointer>(READ_POINTER)[0]!);

@@ -4,8 +4,11 @@
 import { expect } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
 import { KontikiError } from '../../../../src/core/base/errors.ts';
-import { migrate } from '../../../../src/library/sqlite/drivers/libsql/migration-lock.ts';
-import { database, type SqlClient } from '../../../../src/library/sqlite/index.ts';
+import {
+  database,
+  type SqlClient,
+  withMigrationLock,
+} from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import type { freezableCluster } from '../freezable-cluster.ts';
 
@@ -61,8 +64,8 @@ export class Migrators {
   /** As a supervisor does. The name `same` is that of a user who forgets to change it. */
   async #startUntilDone(id: number, count: number, faults: boolean[], r: Prng): Promise<void> {
     const { clock, replicas } = this.#cluster;
-    const kinds = [{ isStart: true }, { isStart: true }, { release: 'same' }];
-    const settings = r.pick([...kinds, ...kinds, {}, { release: `v${count}` }]);
+    const same = Array<{ release?: string }>(6).fill({ release: 'same' });
+    const settings = r.pick([...same, {}, { release: `v${count}` }]);
     for (let isDone = false; !isDone;) {
       await pause(clock, r.below(100));
       const replica = replicas[id - 1]!;
@@ -75,7 +78,10 @@ export class Migrators {
         if (clock.now() - askedAt > 100) this.counts.waits += 1;
         return migrateTo(count, database(replica.node), think);
       };
-      isDone = await migrate(replica.node, callback, { ...settings, holdMs: HOLD_MS }).then(
+      isDone = await withMigrationLock(replica.node, callback, {
+        ...settings,
+        holdMs: HOLD_MS,
+      }).then(
         () => true,
         error => {
           rethrowMistake(error);

@@ -2,7 +2,6 @@
 
 import { describe, expect, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
-import { migrate } from '../../../../src/library/sqlite/drivers/libsql/migration-lock.ts';
 import { database, withMigrationLock } from '../../../../src/library/sqlite/index.ts';
 import { giveCrashHints } from '../../../support/crash-hints.ts';
 import { HAS_SQLITE } from '../bank.ts';
@@ -15,9 +14,10 @@ async function open() {
   const { clock, replicas, run } = cluster;
   const nodeOf = (id: number) => replicas[id - 1]!.node;
   await run(database(nodeOf(1)).run('CREATE TABLE t (n)'));
-  /** The start of an unedited application. */
+  await run(withMigrationLock(nodeOf(1), () => {}, { release: 'v1' }));
+  /** The migrator of a release that has migrated already. */
   const start = <T>(id: number, callback: () => Promise<T>, holdMs = 60_000) =>
-    migrate(nodeOf(id), callback, { isStart: true, holdMs });
+    withMigrationLock(nodeOf(id), callback, { release: 'v1', holdMs });
   /** Resolves when a start has begun that never ends. */
   const hang = (id: number, holdMs?: number) =>
     run(
@@ -52,13 +52,11 @@ describe.runIf(HAS_SQLITE)('a start that changes no schema', () => {
     await run(started);
   });
 
-  test('is not among the locks of the user, and delays no shutdown', async () => {
-    const { nodeOf, run, hang, timeOf, emptyStart } = await open();
+  test('is not among the locks of the user', async () => {
+    const { nodeOf, run, hang } = await open();
     await hang(1);
     expect(await run(nodeOf(2).locks.list())).toEqual([]);
     expect(nodeOf(1).metrics().locksHeld).toBe(0);
-    expect(await timeOf(nodeOf(1).close())).toBeLessThan(1000);
-    expect(await emptyStart(2)).toBeLessThan(1000);
   });
 
   test.each([1, 2, 3])('frees the next start at once if its node %i crashes', async id => {
@@ -139,6 +137,7 @@ describe.runIf(HAS_SQLITE)('withMigrationLock()', () => {
 
   test('without a name records nothing, so that a restart adds no write to the backups', async () => {
     const { nodeOf, run } = await open();
+    await run(withMigrationLock(nodeOf(1), () => {}));
     const stored = () => nodeOf(1).map('kontiki/migrations').entries();
     expect(await run(withMigrationLock(nodeOf(1), stored))).toEqual([]);
   });

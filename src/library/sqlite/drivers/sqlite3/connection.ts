@@ -7,7 +7,7 @@ import { followedTransaction } from '../session/followed-transaction.ts';
 import { afterTransaction, WRITES } from '../session/outer-writes.ts';
 import { type Answer, Session } from '../session/session.ts';
 import { SharedConnection } from '../session/shared-connection.ts';
-import { type Binder, queryWith } from './values.ts';
+import { queryWith } from './values.ts';
 
 export class Sqlite3Connection extends SharedConnection {
   readonly #client: Client;
@@ -17,13 +17,8 @@ export class Sqlite3Connection extends SharedConnection {
     this.#client = client;
   }
 
-  async answer(
-    sql: string,
-    parameters: readonly unknown[],
-    bind: Binder,
-    isFirstOnly = false,
-  ): Promise<Answer> {
-    const query = queryWith(sql, parameters, bind);
+  async answer(sql: string, parameters: readonly unknown[], isFirstOnly = false): Promise<Answer> {
+    const query = queryWith(sql, parameters);
     return await (query.kind === 'read'
       ? this.#read({ ...query, isFirstOnly })
       : this.write(query, this.#afterOwn(sql, [query.kind])));

@@ -18,7 +18,7 @@ interface Transactor {
 }
 
 /** The callback of a transaction. */
-export type Container = (trx: Transactor) => unknown;
+type Container = (trx: Transactor) => unknown;
 
 interface Runner {
   query(statement: { readonly sql: string }): Promise<unknown>;
@@ -77,7 +77,7 @@ export function knexClient<Class extends abstract new (...given: never[]) => obj
 }
 
 /** After a failed BEGIN, Knex would still hand out the transaction, and lose the error. */
-export function checkedContainer(container: Container): Container {
+function checkedContainer(container: Container): Container {
   return trx => (trx.isCompleted() ? trx.executionPromise : container(withCheckedCommit(trx)));
 }
 

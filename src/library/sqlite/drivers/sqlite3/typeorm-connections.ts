@@ -7,7 +7,7 @@ import { kindOf } from '../../sql/statements.ts';
 import { type Client, TransactionClient } from '../client.ts';
 import { Sqlite3Connection } from './connection.ts';
 import { readsCounters, setsState } from './connection-state.ts';
-import { bindWholeAsInteger, rowsOf, withErrno } from './values.ts';
+import { rowsOf, withErrno } from './values.ts';
 
 export interface QueryRunner {
   connect(): Promise<unknown>;
@@ -49,7 +49,7 @@ export class Connections {
       async executeAsync(parameters?: unknown) {
         if (!session.isInTransaction) followKeys(kindOf(sql));
         const answer = await connection
-          .answer(sql, [parameters], bindWholeAsInteger)
+          .answer(sql, [parameters])
           .catch(error => Promise.reject(withErrno(error)));
         const { changes, rowId = 0n } = answer;
         return { changes, lastInsertRowId: exact(rowId), getAllAsync: async () => rowsOf(answer) };

@@ -7,19 +7,16 @@ import { LibsqlError } from '../session/errors.ts';
 import type { Answer } from '../session/session.ts';
 import { parametersFor } from '../session/sql-text.ts';
 
-/** Converts a parameter. SQLite gets a BigInt as an integer, and a number as a float. */
-export type Binder = (value: unknown) => SqlValue;
-
 /** The highest parameter number of SQLite. */
 const POSITION_MAX = 32_766;
 
-/** The rule of sqlite3Driver() and of TypeORM. As a float, 7 would be stored in a TEXT column as '7.0'. */
-export function bindWholeAsInteger(value: unknown = null): SqlValue {
+/** SQLite gets a BigInt as an integer, and a number as a float. As a float, 7 would be stored in a TEXT column as '7.0'. */
+function bind(value: unknown = null): SqlValue {
   return Number.isSafeInteger(value) ? BigInt(value as number) : sqlValueOf(value);
 }
 
 /** @param parameters The values themselves, or first an array or object of them. An object's keys are names, or positions from 1. */
-export function queryWith(sql: string, parameters: readonly unknown[], bind: Binder): Query {
+export function queryWith(sql: string, parameters: readonly unknown[]): Query {
   if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
   const first = parameters.length <= 1 && parameters[0] === undefined ? [] : parameters[0];
   const named = new Map<string, SqlValue>();
@@ -59,13 +56,10 @@ function isName(digits: string, sql: string): boolean {
   return new RegExp(`[?:@$]${digits}\\b`).test(sql);
 }
 
-/** @param integerOf By default, an integer is a number, or a BigInt beyond 2^53. */
-export function rowsOf(
-  { columns, rows }: Answer,
-  integerOf: (value: SqlValue) => SqlValue = exact,
-): Row[] {
+/** An integer becomes a number, or a BigInt beyond 2^53. */
+export function rowsOf({ columns, rows }: Answer): Row[] {
   const cellOf = (value: SqlValue) =>
-    ArrayBuffer.isView(value) ? Buffer.from(value) : integerOf(value);
+    ArrayBuffer.isView(value) ? Buffer.from(value) : exact(value);
   return rows.map(cells =>
     Object.fromEntries(columns.map(({ name }, at) => [name, cellOf(cells[at]!)])),
   );

@@ -5,11 +5,12 @@ import type { Prng } from '../../../../src/verify/sim/time/prng.ts';
 /** The releases of SQLite differ in the text of a float with more than 15 digits. */
 export const SCALARS = [
   ...['0', '-0', '7', '-1', '100', '4711', '1.5', '1e21', '1e-7'],
-  ...['2 ** 31 - 1', '2 ** 31', '-(2 ** 31)', '-(2 ** 31) - 1', '1_700_000_000_000', '2 ** 49'],
+  ...['2 ** 31 - 1', '-(2 ** 31)'],
   ...["''", "'7'", "'4711.0'", '"it\'s; ü 😀"', "'a\\0b'", "'x'.repeat(70_000)"],
   ...['null', 'true', 'false', 'new Date(5)', 'new Date(1_700_000_000_000)'],
   ...['Buffer.of(0, 255)', 'Buffer.alloc(0)', 'Buffer.alloc(70_000, 1)', 'Uint8Array.of(1, 2)'],
 ];
+export const WIDE_NUMBERS = ['2 ** 31', '-(2 ** 31) - 1', '1_700_000_000_000', '2 ** 49'];
 export const ODD_VALUES = ['NaN', 'Infinity', '-Infinity', 'new Date(NaN)', '{ a: 1 }', '/a/'];
 export const BIGINTS = ['7n', '-(2n ** 40n)'];
 
@@ -144,7 +145,6 @@ export function knexCall(r: Prng, value: () => string, on = 'db'): string {
     `${on}('users').where('name', ${value()}).first('id')`,
     `${on}('users').whereIn('name', [${value()}, ${value()}]).count()`,
     `${on}('users').orderBy('id').limit(3).offset(1).pluck('name')`,
-    `${on}('users').orderBy('id').select('id').options({ safeIntegers: true })`,
     `${on}('users').columnInfo()`,
     `${on}.schema.hasColumn('posts', 'score')`,
   ];

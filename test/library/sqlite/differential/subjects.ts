@@ -12,10 +12,10 @@ import {
   sequelizeCall,
   sqlite3Call,
   storing,
+  WIDE_NUMBERS,
 } from './steps.ts';
 
-export type Driver =
-  'sqlite3' | 'better-sqlite3' | 'sqlite3Driver()' | 'libsqlClient()' | 'prismaAdapter()';
+export type Driver = 'sqlite3Driver()' | 'libsqlClient()' | 'prismaAdapter()';
 /** The functions that the runner has. `values` has only sql(). */
 export type Api = 'callbacks' | 'sequelize' | 'knex' | 'values';
 
@@ -25,14 +25,12 @@ export interface Subject {
   readonly driver: Driver;
   readonly api: Api;
   readonly connect: string;
-  readonly isPreloaded?: true;
-  readonly hasOldKnex?: boolean;
   /** Calls that every run makes first. */
   readonly steps: readonly string[];
   readonly generator?: Generator;
 }
 
-const VALUES = [...SCALARS, ...ODD_VALUES];
+const VALUES = [...SCALARS, ...WIDE_NUMBERS, ...ODD_VALUES];
 const KEYS = "sql('PRAGMA foreign_keys')";
 const PRISMA_VALUES = [
   ...["'int', 7", "'int', '7'", "'int', 2 ** 31", "'bigint', '4503599627370497'", "'bigint', 7"],
@@ -55,37 +53,17 @@ const KNEX_STEPS = [
   "db.raw('')",
   "sql('PRAGMA encoding = \"UTF-16\"').then(() => sql('PRAGMA encoding'))",
   "db('tags').where({ a: 4711 })",
-  "open({ safeIntegers: true })('tags').insert({ a: 1 })",
-  "open({ safeIntegers: true })('tags').select('id').options({ safeIntegers: false })",
 ];
-
-const knex = (driver: 'sqlite3' | 'better-sqlite3', major: number): Subject => {
-  const values = driver === 'sqlite3' ? VALUES : [...VALUES, ...BIGINTS];
-  const steps = driver === 'sqlite3' ? [] : [storing('2n ** 64n'), 'sql(\'SELECT "word"\')'];
-  return {
-    title: `${driver} through Knex ${major}`,
-    driver,
-    api: 'knex',
-    connect: connect.knexWith(driver),
-    isPreloaded: true,
-    hasOldKnex: major === 2,
-    steps: [KEYS, ...values.map(storing), ...steps, ...KNEX_STEPS],
-    generator: { own: knexCall, values },
-  };
-};
 
 export const SUBJECTS: readonly Subject[] = [
   {
     title: 'sqlite3',
-    driver: 'sqlite3',
+    driver: 'sqlite3Driver()',
     api: 'callbacks',
-    connect: connect.SQLITE3,
-    isPreloaded: true,
+    connect: connect.SQLITE3_DRIVER,
     steps: [
       KEYS,
-      ...[...VALUES, 'undefined', '[1]'].map(storing),
-      "call(new sqlite3.Database('app.db', sqlite3.OPEN_READONLY), 'run', 'DELETE FROM cells')",
-      "(async one => (await call(one, 'close'), call(one, 'exec', 'SELECT 1')))(new sqlite3.Database('app.db'))",
+      ...[...SCALARS, 'undefined'].map(storing),
       'get(\'SELECT "word" AS a\')',
       `get(${SECOND_FAILS})`,
       "get('SELECT ? AS a', 1, undefined)",
@@ -93,18 +71,24 @@ export const SUBJECTS: readonly Subject[] = [
       "run('DELETE FROM cells', undefined, undefined).then(() => {})",
       ...FAILING_CALLS,
     ],
-    generator: { own: sqlite3Call, values: VALUES },
+    generator: { own: sqlite3Call, values: SCALARS },
   },
   {
     title: 'sqlite3 through Sequelize',
-    driver: 'sqlite3',
+    driver: 'sqlite3Driver()',
     api: 'sequelize',
     connect: connect.SEQUELIZE,
-    isPreloaded: true,
-    steps: [KEYS, ...VALUES.map(storing)],
+    steps: [KEYS, ...SCALARS.map(storing)],
     generator: { own: sequelizeCall, values: SCALARS },
   },
-  ...[2, 3].flatMap(major => [knex('sqlite3', major), knex('better-sqlite3', major)]),
+  {
+    title: 'sqlite3 through Knex',
+    driver: 'sqlite3Driver()',
+    api: 'knex',
+    connect: connect.KNEX,
+    steps: [KEYS, ...SCALARS.map(storing), ...KNEX_STEPS],
+    generator: { own: knexCall, values: SCALARS },
+  },
   {
     title: 'sqlite3 for the values of sqlite3Driver()',
     driver: 'sqlite3Driver()',

@@ -1,6 +1,6 @@
 // For each row of the manual's table of differences: calls that show it, and a part of the replacement's outcome.
 
-import { SECOND_FAILS, storing } from './steps.ts';
+import { SECOND_FAILS, storing, WIDE_NUMBERS } from './steps.ts';
 import type { Api, Driver } from './subjects.ts';
 
 type Call = readonly [step: string, gives: string];
@@ -8,23 +8,22 @@ type Call = readonly [step: string, gives: string];
 export interface Difference {
   /** The first cell of the row. */
   readonly name: string;
-  readonly drivers: readonly Driver[];
+  readonly driver: Driver;
   readonly calls: Partial<Record<Api, readonly Call[]>>;
 }
 
-const BOTH = ['sqlite3', 'better-sqlite3'] as const;
 const sql = (...texts: string[]): string =>
   texts
     .map(text => `sql(${JSON.stringify(text)})`)
     .reduce((all, next) => `${all}.then(() => ${next})`);
 const ofSql = (name: string, ...calls: Call[]): Difference => ({
   name,
-  drivers: BOTH,
+  driver: 'sqlite3Driver()',
   calls: { callbacks: calls, knex: calls },
 });
 const ofSqlite3 = (name: string, ...callbacks: Call[]): Difference => ({
   name,
-  drivers: ['sqlite3'],
+  driver: 'sqlite3Driver()',
   calls: { callbacks },
 });
 const ofValues = (
@@ -34,7 +33,7 @@ const ofValues = (
   ...values: string[]
 ): Difference => ({
   name,
-  drivers: [driver],
+  driver,
   calls: { values: values.map(value => [storing(value), gives]) },
 });
 const DENIED = "a replicated database can't use";
@@ -81,7 +80,6 @@ export const DIFFERENCES: readonly Difference[] = [
     'SQL_MANY_STATEMENTS',
   ]),
   ofSqlite3('A string in double quotes', [sql('UPDATE users SET data = "word"'), 'no such column']),
-  ofSqlite3('A BigInt as a parameter', [storing('7n'), 'blob: 7']),
   ofSqlite3('A named parameter that the statement lacks', [
     "get('SELECT $a AS a', { $a: 1, $b: 2 })",
     'a: 1',
@@ -103,42 +101,16 @@ export const DIFFERENCES: readonly Difference[] = [
     [`eachCalls(${SECOND_FAILS})`, 'end: [ null, 0 ]'],
     [`call(db.prepare(${SECOND_FAILS}), 'get')`, 'malformed JSON'],
   ),
-  ofSqlite3('A subclass of `Database`', [
-    "typeof new (class extends sqlite3.Database { own() {} })('app.db').own",
-    'undefined',
-  ]),
   ofSqlite3(
     '`map()`, `wait()`, `interrupt()`, `backup()`, `loadExtension()`, and the events `trace`, `profile` and `change`',
     ['[db.map, db.wait, db.interrupt].filter(Boolean).length', '0'],
     ["call(db, 'loadExtension', './missing')", "can't load extensions"],
   ),
-  {
-    name: 'Too few or too many parameters',
-    drivers: ['better-sqlite3'],
-    calls: {
-      knex: [
-        ["db.raw('SELECT :a AS a')", 'a: null'],
-        ["db.raw('SELECT 1 /* ? */', [1])", 'SQLITE_RANGE'],
-      ],
-    },
-  },
-  {
-    name: "The connection that a pool's `afterCreate` gets",
-    drivers: ['better-sqlite3'],
-    calls: {
-      knex: [
-        [
-          "db.client.acquireRawConnection().then(one => one.prepare('SELECT 1').get())",
-          'synchronous',
-        ],
-      ],
-    },
-  },
   ofValues(
     'A whole number beyond 32 bits',
     'sqlite3Driver()',
     "types: 'text integer real integer'",
-    ...['2 ** 31', '-(2 ** 31) - 1', '1_700_000_000_000', '2 ** 49'],
+    ...WIDE_NUMBERS,
   ),
   ofValues(
     '`NaN`, `Infinity`, an invalid date or an object',

@@ -1,11 +1,9 @@
 // The application of the differential test. It evaluates expressions with one driver, and prints their outcomes.
 
-/** Its file `steps.json` has two lists of expressions. The first runs during its start, and the second in a request. */
+/** Its file `steps.json` has the list of expressions. */
 export function runnerWith(connect: string): string {
   return `
-  import { once } from 'node:events';
   import { readFileSync, writeFileSync } from 'node:fs';
-  import { createServer } from 'node:http';
   import { inspect } from 'node:util';
   ${connect}
   async function store(value) {
@@ -18,7 +16,9 @@ export function runnerWith(connect: string): string {
   const fieldsOf = value => Object.fromEntries(Object.entries(value).map(([name, one]) => [name, plain(one)]));
   function plain(value) {
     if (value instanceof Error) {
-      const { constructor, name, message } = value;
+      const { constructor, name, message, code, errno, sql } = value;
+      // sqlite3 has a plain Error where Kontiki has a LibsqlError.
+      if (errno !== undefined) return { message, code, errno, sql };
       return { class: constructor.name, name, message, ...fieldsOf(value) };
     }
     if (Array.isArray(value)) return value.map(plain);
@@ -28,17 +28,10 @@ export function runnerWith(connect: string): string {
   }
   const outcomes = [];
   const format = { customInspect: false, depth: 9, breakLength: Infinity, compact: true, sorted: true, maxArrayLength: null, maxStringLength: null };
-  async function evaluate(steps) {
-    for (const step of steps) {
-      const outcome = await (async () => eval(step))().catch(thrown => ({ thrown }));
-      outcomes.push(inspect(plain(outcome), format));
-    }
+  for (const step of JSON.parse(readFileSync('steps.json', 'utf8'))) {
+    const outcome = await (async () => eval(step))().catch(thrown => ({ thrown }));
+    outcomes.push(inspect(plain(outcome), format));
   }
-  const [atStart, inRequest] = JSON.parse(readFileSync('steps.json', 'utf8'));
-  await evaluate(atStart);
-  const server = createServer((_, response) => evaluate(inRequest).then(() => response.end()));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  await fetch('http://127.0.0.1:' + server.address().port, { method: 'POST' });
   writeFileSync('outcomes.json', JSON.stringify(outcomes));
   process.exit();`;
 }
@@ -63,29 +56,7 @@ const CALLBACKS = `
   };
   const sql = (text, values = []) => all(text, values);`;
 
-export const SQLITE3 = `
-  import sqlite3 from 'sqlite3';
-  const db = new sqlite3.Database('app.db');
-  ${CALLBACKS}`;
-
-export const SEQUELIZE = `
-  import { DataTypes as T, Op, Sequelize } from 'sequelize';
-  const db = new Sequelize({ dialect: 'sqlite', storage: 'app.db', logging: false, retry: { max: 0 } });
-  const options = { timestamps: false, freezeTableName: true };
-  const Users = db.define('users', { name: T.TEXT, cents: T.INTEGER, data: T.BLOB }, options);
-  const Posts = db.define('posts', { author: T.INTEGER, score: T.DOUBLE }, options);
-  const sql = (text, values = []) => {
-    let position = 0;
-    return db.query(text.replaceAll('?', () => '$' + ++position), { bind: values }).then(([rows]) => rows);
-  };`;
-
-export const knexWith = (client: string): string => `
-  import knex from 'knex';
-  const open = options => knex({ client: '${client}', connection: { filename: 'app.db', options }, useNullAsDefault: true });
-  const db = open();
-  const sql = (text, values = []) => db.raw(text, values);`;
-
-/** The other drivers take a node. With the variable ON_FILE, their models take a file. */
+/** Kontiki's drivers take a node. With the variable ON_FILE, the real drivers take a file. */
 const NODE = `
   import { devCluster } from 'kontiki';
   import * as kontiki from 'kontiki/sqlite';
@@ -94,7 +65,28 @@ const NODE = `
 export const SQLITE3_DRIVER = `${NODE}
   import sqlite3 from 'sqlite3';
   const db = new (node ? kontiki.sqlite3Driver(node) : sqlite3).Database('app.db');
-  ${CALLBACKS}`;
+  ${CALLBACKS}
+  if (!node) await exec('PRAGMA foreign_keys = ON');`;
+
+export const SEQUELIZE = `${NODE}
+  import { DataTypes as T, Op, Sequelize } from 'sequelize';
+  const dialectModule = node ? kontiki.sqlite3Driver(node) : undefined;
+  const db = new Sequelize({ dialect: 'sqlite', dialectModule, storage: 'app.db', logging: false, retry: { max: 0 } });
+  const options = { timestamps: false, freezeTableName: true };
+  const Users = db.define('users', { name: T.TEXT, cents: T.INTEGER, data: T.BLOB }, options);
+  const Posts = db.define('posts', { author: T.INTEGER, score: T.DOUBLE }, options);
+  const sql = (text, values = []) => {
+    let position = 0;
+    return db.query(text.replaceAll('?', () => '$' + ++position), { bind: values }).then(([rows]) => rows);
+  };`;
+
+export const KNEX = `${NODE}
+  import knex from 'knex';
+  import SqliteClient from 'knex/lib/dialects/sqlite3/index.js';
+  const client = node ? kontiki.knexClient(node, SqliteClient) : 'sqlite3';
+  const db = knex({ client, connection: { filename: 'app.db' }, useNullAsDefault: true });
+  const sql = (text, values = []) => db.raw(text, values);
+  if (!node) await sql('PRAGMA foreign_keys = ON');`;
 
 export const LIBSQL_CLIENT = `${NODE}
   import { createClient } from '@libsql/client';

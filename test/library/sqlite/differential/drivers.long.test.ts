@@ -2,7 +2,7 @@
 // only exceptions are the rows of the manual's table. KONTIKI_SEED=1-200 runs more.
 
 import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -12,23 +12,23 @@ import { removeDirectory, temporaryDirectory } from '../../../support/process-po
 import { seedRange } from '../../../support/proof.ts';
 import { hasProgram, hasSqlite } from '../../../support/requirements.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
-import { installIn, PRISMA_VERSION } from '../../sqlite/orms/packages.ts';
-import { Application, WAIT_MS } from '../application.ts';
+import { installIn, PRISMA_VERSION } from '../orms/packages.ts';
 import { DIFFERENCES } from './differences.ts';
 import { compileSqlite3 } from './native.ts';
 import { runnerWith } from './runner.ts';
 import { programOf } from './steps.ts';
 import { SUBJECTS, type Subject } from './subjects.ts';
 
-const PAGE = 'docs/reference/app-drivers.md';
-const VERSIONS = ['sqlite3@6.0.1', 'better-sqlite3@13.2.0', 'sequelize@6.37.8', 'knex@3.3.0'];
-const OLD_KNEX = 'knex@2.4.2';
+const PAGE = 'docs/reference/orm-drivers.md';
+const VERSIONS = ['sqlite3@6.0.1', 'sequelize@6.37.8', 'knex@3.3.0'];
 const SEEDS = seedsIn(seedRange({ ci: '1-2', proof: '1-40' }));
 const LENGTH = 60;
 
 /** The first two cells of each row in the table of differences. */
 function documented(): string[][] {
-  const section = textOf(PAGE).split('\n## Differences')[1]!.split('\n## ')[0]!;
+  const section = textOf(PAGE)
+    .split('\n## Differences from the real drivers')[1]!
+    .split('\n## ')[0]!;
   const rows = section.split('\n').filter(line => line.startsWith('| '));
   return rows.slice(1).map(line => line.slice(2).split(' | ').slice(0, 2));
 }
@@ -38,11 +38,8 @@ const brief = (text: string): string =>
   text.replace(/(.{1,4}?)\1{50,}/gs, (all, part) => `${part}*${all.length}`);
 
 test('the manual lists the tested versions, and each of its differences has a call', () => {
-  for (const one of [...VERSIONS, OLD_KNEX]) expect(textOf(PAGE)).toContain(one.split('@')[1]);
-  const called = DIFFERENCES.map(({ name, drivers }) => [
-    name,
-    drivers.map(one => `\`${one}\``).join(', '),
-  ]);
+  for (const one of VERSIONS) expect(textOf(PAGE)).toContain(one.split('@')[1]);
+  const called = DIFFERENCES.map(({ name, driver }) => [name, `\`${driver}\``]);
   expect(documented()).toEqual(called);
 });
 
@@ -51,24 +48,17 @@ describe.runIf(hasSqlite() && hasProgram('c++'))('a replacement', { timeout: 600
   beforeAll(async () => {
     packages = temporaryDirectory();
     const prisma = `@prisma/adapter-libsql@${PRISMA_VERSION}`;
-    await installIn(packages, [...VERSIONS, `old-knex@npm:${OLD_KNEX}`, prisma]);
-    // The preload recognizes Knex by the name of its folder.
-    mkdirSync(join(packages, 'old/node_modules'), { recursive: true });
-    renameSync(join(packages, 'node_modules/old-knex'), join(packages, 'old/node_modules/knex'));
+    await installIn(packages, [...VERSIONS, prisma]);
     await compileSqlite3(packages);
   }, 600_000);
-  afterAll(() => removeDirectory(packages), WAIT_MS);
+  afterAll(() => removeDirectory(packages), 60_000);
 
-  async function outcomesOf(subject: Subject, steps: string[][], isOnFile: boolean) {
-    const parent = subject.hasOldKnex ? join(packages, 'old') : packages;
-    const application = new Application(parent, runnerWith(subject.connect));
-    const { folder } = application;
+  async function outcomesOf(subject: Subject, steps: string[], isOnFile: boolean) {
+    const folder = mkdtempSync(join(packages, 'application-'));
+    writeFileSync(join(folder, 'main.mjs'), runnerWith(subject.connect));
     writeFileSync(join(folder, 'steps.json'), JSON.stringify(steps));
-    if (subject.isPreloaded && !isOnFile) await (await application.start()).ended();
-    else {
-      const options = { cwd: folder, env: isOnFile ? { ON_FILE: 'true' } : {}, timeout: 500_000 };
-      await promisify(execFile)(process.execPath, ['main.mjs'], options);
-    }
+    const options = { cwd: folder, env: isOnFile ? { ON_FILE: 'true' } : {}, timeout: 500_000 };
+    await promisify(execFile)(process.execPath, ['main.mjs'], options);
     return JSON.parse(readFileSync(join(folder, 'outcomes.json'), 'utf8')) as string[];
   }
 
@@ -77,24 +67,15 @@ describe.runIf(hasSqlite() && hasProgram('c++'))('a replacement', { timeout: 600
     const programs = generator
       ? SEEDS.map(seed => programOf(new Prng(seed, driver), LENGTH, generator))
       : [];
-    const excepted = documented().flatMap(([name, drivers]) =>
-      drivers!.includes(`\`${driver}\``) ? name! : [],
-    );
-    const differences = DIFFERENCES.filter(({ name }) => excepted.includes(name)).flatMap(
+    const differences = DIFFERENCES.filter(one => one.driver === driver).flatMap(
       ({ name, calls }) =>
         (calls[subject.api] ?? []).map(([step, gives]) => ({ name, step, gives })),
     );
     const known = differences.map(({ step }) => step);
     const fixed = subject.steps.filter(step => !known.includes(step));
-    const steps = [
-      [...fixed, ...(programs[0] ?? [])],
-      [...programs.flat(), ...known],
-    ];
-    const [real, ours] = await Promise.all(
-      [true, false].map(one => outcomesOf(subject, steps, one)),
-    );
+    const all = [...fixed, ...programs.flat(), ...known];
+    const [real, ours] = await Promise.all([true, false].map(one => outcomesOf(subject, all, one)));
 
-    const all = steps.flat();
     const same = all.length - known.length;
     expect([real!.length, ours!.length]).toEqual([all.length, all.length]);
     const unexpected = all

@@ -1,4 +1,4 @@
-// The life of an unedited application with the chart, on a real Kubernetes and under writes.
+// The life of an application with Knex with the chart, on a real Kubernetes and under writes.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const CRASHES = [
   "import('./server.js').then(() => { const app = {}; app.lissen(); })",
 ];
 
-export async function liveUnedited(lab: Lab, project: string) {
+export async function liveAsShop(lab: Lab, project: string) {
   assert.ok(readFileSync(join(project, 'values.yaml'), 'utf8').trim().split('\n').length <= 15);
   using _bucket = startBucket(lab, project);
   using shop = new Release(lab, project, 'shop');

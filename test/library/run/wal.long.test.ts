@@ -1,9 +1,10 @@
 // The reader of the WAL beside real writers in other processes.
 
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { databasesOf } from '../../../src/library/run/machine/other-state.ts';
@@ -295,6 +296,40 @@ describe.runIf(hasSqlite())('the reader of the WAL', () => {
     expect(() => copy.reader.hasChanges).toThrow(text);
     await expect(copy.update()).rejects.toThrow(text);
   });
+
+  test.each(['the check of its time', 'SQLite, after that check', 'SQLite alone'])(
+    'rule 9: an overwritten file gets the same advice if it is found by %s',
+    async finder => {
+      const path = newFile();
+      const time = new Date('2001-01-01');
+      fs.utimesSync(path, time, time);
+      const { reader } = new Copy(path);
+      // After a commit, SQLite reads the file's first page again.
+      await execute(path, "db.exec('INSERT INTO t VALUES (1, 1)')");
+      expect(reader.hasChanges).toBe(true);
+      // Closing the file in this process would drop the reader's locks.
+      const overwrite = (): void => {
+        execFileSync('dd', ['if=/dev/zero', `of=${path}`, 'bs=8192', 'count=1'], {
+          stdio: 'ignore',
+        });
+        if (finder === 'SQLite alone') fs.utimesSync(path, time, time);
+      };
+      if (finder === 'SQLite, after that check') {
+        const { prototype } = DatabaseSync;
+        const spy = vi.spyOn(prototype, 'exec').mockImplementation(function (
+          this: DatabaseSync,
+          sql,
+        ) {
+          spy.mockRestore();
+          overwrite();
+          this.exec(sql);
+        });
+      } else overwrite();
+      const advice = /was overwritten without its WAL.*kontiki replace/;
+      await expect(reader.move()).rejects.toThrow(advice);
+      expect(() => reader.hasChanges).toThrow(advice);
+    },
+  );
 
   test("it follows a file whose schema only the application's SQLite can parse", async () => {
     const path = newFile();

@@ -23,6 +23,7 @@ const READ_BYTES = 1024 * 1024;
 const BLOCKING_BYTES_MAX = 16 * 1024 * 1024;
 /** BUSY and PROTOCOL. */
 const BUSY_CODES = [5, 15];
+const SQLITE_NOTADB = 26;
 
 export interface ReaderSettings {
   readonly path: string;
@@ -188,9 +189,26 @@ export class WalReader implements Changes {
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#lastRead.then(work);
-    this.#lastRead = result.catch(error => (this.#failure ??= error));
+    const result = this.#lastRead.then(work).catch(error => {
+      const failure = this.#explained(error);
+      this.#failure ??= failure;
+      throw failure;
+    });
+    this.#lastRead = result.catch(() => {});
     return result;
+  }
+
+  /** SQLite can meet an overwritten file before #check() does. Only the error of #check() has advice. */
+  #explained(error: unknown): unknown {
+    const code = resultCodeOf(error);
+    if (code === null) return error;
+    try {
+      this.#checkedPosition();
+    } catch (fault) {
+      return fault;
+    }
+    // #check() misses a write that it takes for a checkpoint's, or that has left the file's time as it was.
+    return code === SQLITE_NOTADB ? overwrittenError(this.#settings.path) : error;
   }
 
   /** Reads up to the last commit. */
@@ -245,7 +263,7 @@ export class WalReader implements Changes {
     const known = this.#checkpointed;
     if (known !== null && isSameCheckpoint(known.position, position)) {
       if (stats[0]!.mtimeMs === known.modifiedMs) return position;
-      throw new Error(`${path} was overwritten without its WAL. ${USE_REPLACE}`);
+      throw overwrittenError(path);
     }
     const modifiedMs = fs.fstatSync(this.#descriptors[0]!).mtimeMs;
     const isQuiet =
@@ -257,6 +275,10 @@ export class WalReader implements Changes {
 
 const USE_REPLACE =
   'The cluster keeps its own copy. To load another database, use `kontiki replace`. A driver that writes the whole file, such as sql.js, does not work';
+
+function overwrittenError(path: string): Error {
+  return new Error(`${path} was overwritten without its WAL. ${USE_REPLACE}`);
+}
 
 function isSameCheckpoint(one: WalPosition, other: WalPosition): boolean {
   return (

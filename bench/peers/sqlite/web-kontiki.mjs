@@ -3,7 +3,6 @@
 import { join } from 'node:path';
 import { drizzle } from 'drizzle-orm/libsql';
 import * as columns from 'drizzle-orm/sqlite-core';
-import { ownDrizzleOf } from './own-drizzle.mjs';
 import { webCalls } from './web.mjs';
 
 export async function open({ library, id, peers, listen, directory, thread = false }) {
@@ -11,7 +10,6 @@ export async function open({ library, id, peers, listen, directory, thread = fal
   const { database, libsqlClient, sqliteDatabase, withRequest } = await import(
     join(library, '../../sqlite/index.js')
   );
-  const own = await ownDrizzleOf(library);
   const node = await createNode({
     id,
     peers,
@@ -20,12 +18,11 @@ export async function open({ library, id, peers, listen, directory, thread = fal
     thread,
     machine: sqliteDatabase(),
   });
-  const inScope = withRequest && (run => withRequest(node, run));
+  const inScope = run => withRequest(node, run);
   return {
     ...webCalls({
       plain: database(node),
-      // Release 0.7 has only its own driver.
-      drizzle: libsqlClient ? drizzle({ client: libsqlClient(node) }) : own.drizzle(node),
+      drizzle: drizzle({ client: libsqlClient(node) }),
       table: columns.sqliteTable,
       columns,
       inScope,

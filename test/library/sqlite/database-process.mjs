@@ -2,10 +2,8 @@
 
 import { randomUUID } from 'node:crypto';
 import { subscribe } from 'node:diagnostics_channel';
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { StatementSync } from 'node:sqlite';
 import { createNode, fileStorage, tcpTransport } from 'kontiki';
-import { drizzle, migrate } from 'kontiki/drizzle';
 import { database, sqliteDatabase } from 'kontiki/sqlite';
 
 const { id, peers, directory, version, thread } = JSON.parse(process.argv[2]);
@@ -19,12 +17,6 @@ const RENAME = 'ALTER TABLE next RENAME TO accounts';
 const REBUILD = `PRAGMA foreign_keys = OFF;
   CREATE TABLE next (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL, rebuilt);
   INSERT INTO next (id, balance) SELECT id, balance FROM accounts; DROP TABLE accounts; ${RENAME}`;
-
-const migrationsFolder = `${directory}-migrations`;
-mkdirSync(`${migrationsFolder}/meta`, { recursive: true });
-const entries = MIGRATIONS.map((_, i) => ({ tag: i, when: i + 1 }));
-writeFileSync(`${migrationsFolder}/meta/_journal.json`, JSON.stringify({ entries }));
-for (const [i, sql] of MIGRATIONS.entries()) writeFileSync(`${migrationsFolder}/${i}.sql`, sql);
 
 const sockets = new Set();
 let isCutOff = false;
@@ -53,8 +45,19 @@ process.on('disconnect', () => process.exit(1));
 const db = database(node);
 const migrated = (async () => {
   // A fault may hit the migration. A service would then exit, and be started again.
-  while (await migrate(drizzle(node), { migrationsFolder }).catch(() => !node.isClosing));
+  while (await node.ready.then(migrate).catch(() => !node.isClosing));
 })();
+
+function migrate() {
+  return db.transaction(
+    async tx => {
+      const { user_version: applied } = await tx.get('PRAGMA user_version');
+      for (const script of MIGRATIONS.slice(applied)) await tx.exec(script);
+      if (applied < version) await tx.run(`PRAGMA user_version = ${version}`);
+    },
+    { holdMs: 60_000 },
+  );
+}
 
 async function transfer(tx, number) {
   const { balance } = await tx.get('SELECT balance FROM accounts WHERE id = 1');

@@ -1,20 +1,13 @@
-// Drizzle and Kysely on sqliteDatabase(): seeded programs against each ORM on a plain SQLite, and their migrators.
+// Kysely on sqliteDatabase(): seeded programs against Kysely on a plain SQLite, and its migrator.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { eq, gt, relations, sql } from 'drizzle-orm';
-import { blob, integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
-import { drizzle as plainDrizzle } from 'drizzle-orm/sqlite-proxy';
 import { Kysely, sql as raw, SqliteDialect } from 'kysely';
 import { Migrator } from 'kysely/migration';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { drizzle, migrate } from '../../../src/library/sqlite/drizzle.ts';
 import { database, reports } from '../../../src/library/sqlite/index.ts';
 import { allowNewerMigrations, kontikiDialect } from '../../../src/library/sqlite/kysely.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { seedOfRun } from '../../../src/verify/testing/seeds.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { sampledInCi } from '../../support/proof.ts';
 import { HAS_SQLITE } from './bank.ts';
 import { DatabaseCluster, memoryCluster } from './database.ts';
@@ -26,38 +19,14 @@ const SCHEMA = `
   CREATE TABLE audit (what TEXT);
   CREATE TRIGGER audited AFTER UPDATE ON users BEGIN INSERT INTO audit VALUES (NEW.name || ';' || OLD.id); END;
   CREATE VIRTUAL TABLE search USING fts5(body)`;
-const users = sqliteTable('users', {
-  id: integer().primaryKey(),
-  name: text().notNull(),
-  score: integer(),
-  data: blob({ mode: 'buffer' }),
-});
-const posts = sqliteTable('posts', {
-  id: integer().primaryKey(),
-  author: integer(),
-  editor: integer(),
-});
-const schema = {
-  users,
-  posts,
-  ofUsers: relations(users, ({ many }) => ({ posts: many(posts) })),
-  ofPosts: relations(posts, ({ one }) => ({
-    user: one(users, { fields: [posts.author], references: [users.id] }),
-  })),
-};
 const SEEDS = seedOfRun() === null ? sampledInCi([1, 2, 3], seed => seed === 1) : [seedOfRun()!];
 const STEPS = 150;
 
-// biome-ignore lint/suspicious/noExplicitAny: the same steps run on both ORMs
+// biome-ignore lint/suspicious/noExplicitAny: the programs have no schema
 type Loose = any;
 type Values = { id: number; other: number; name: string; score: number; data: Buffer };
 type Operation = (db: Loose, values: Values) => PromiseLike<unknown>;
-interface Orm {
-  readonly operations: readonly Operation[];
-  transaction(db: Loose, depth: number, run: (tx: Loose) => Promise<unknown>): Promise<unknown>;
-}
 
-/** Statements that both ORMs pass on as they are. */
 const rawStatements = ({ id, name, score }: Values): string[] => [
   `INSERT OR FAIL INTO users (name) VALUES ('x${score}'), ('n${id}')`,
   `INSERT INTO posts (id) VALUES (${100 + score}), ('text')`,
@@ -71,106 +40,65 @@ const rawStatements = ({ id, name, score }: Values): string[] => [
   'SELECT * FROM audit ORDER BY rowid DESC LIMIT 3',
 ];
 
-const DRIZZLE: Orm = {
-  operations: [
-    (db, { name, score, data }) => db.insert(users).values({ name, score, data }).returning(),
-    (db, { name, score }) =>
-      db
-        .insert(users)
-        .values({ name })
-        .onConflictDoUpdate({ target: users.name, set: { score } })
-        .returning()
-        .get(),
-    (db, { id, other }) =>
-      db.insert(posts).values({ author: id, editor: other }).returning({ id: posts.id }),
-    (db, { id }) =>
-      db
-        .update(users)
-        .set({ score: sql`${users.score} + 7` })
-        .where(gt(users.id, id))
-        .then(({ changes }: Loose) => changes),
-    (db, { id }) => db.delete(users).where(eq(users.id, id)).returning(),
-    (db, { id }) => db.select().from(users).where(eq(users.id, id)).get(),
-    db =>
-      db
-        .select()
-        .from(users)
-        .leftJoin(posts, eq(posts.author, users.id))
-        .orderBy(users.id, posts.id),
-    db =>
-      db.query.users.findMany({
-        columns: { data: false },
-        with: { posts: true },
-        orderBy: users.id,
-      }),
-    db => db.$count(posts),
-    (db, values) => db.values(sql.raw(rawStatements(values)[values.score % 10]!)),
-    (db, values) => db.values(sql.raw(rawStatements(values)[values.other % 10]!)),
-  ],
-  transaction: (db, _, run) => db.transaction(run),
-};
+const OPERATIONS: readonly Operation[] = [
+  (db, { name, score, data }) =>
+    db
+      .insertInto('users')
+      .values({ name, score, data })
+      .executeTakeFirst()
+      .then((one: object) => ({ ...one })),
+  (db, { name, score }) =>
+    db
+      .insertInto('users')
+      .values({ name })
+      .onConflict((on: Loose) => on.column('name').doUpdateSet({ score }))
+      .returningAll()
+      .execute(),
+  (db, { id, other }) =>
+    db.insertInto('posts').values({ author: id, editor: other }).returning('id').execute(),
+  (db, { id }) =>
+    db
+      .updateTable('users')
+      .set({ score: raw`score + 7` })
+      .where('id', '>', id)
+      .executeTakeFirst()
+      .then((one: object) => ({ ...one })),
+  (db, { id }) => db.deleteFrom('users').where('id', '=', id).returningAll().execute(),
+  (db, { id }) => db.selectFrom('users').selectAll().where('id', '=', id).executeTakeFirst(),
+  db =>
+    db
+      .selectFrom('users')
+      .leftJoin('posts', 'posts.author', 'users.id')
+      .select(['name', 'posts.id'])
+      .orderBy('name')
+      .orderBy('posts.id')
+      .execute(),
+  (db, values) =>
+    raw
+      .raw(rawStatements(values)[values.score % 10]!)
+      .execute(db)
+      .then(({ rows }) => rows),
+  (db, values) =>
+    raw
+      .raw(rawStatements(values)[values.other % 10]!)
+      .execute(db)
+      .then(({ rows }) => rows),
+];
 
-const KYSELY: Orm = {
-  operations: [
-    (db, { name, score, data }) =>
-      db
-        .insertInto('users')
-        .values({ name, score, data })
-        .executeTakeFirst()
-        .then((one: object) => ({ ...one })),
-    (db, { name, score }) =>
-      db
-        .insertInto('users')
-        .values({ name })
-        .onConflict((on: Loose) => on.column('name').doUpdateSet({ score }))
-        .returningAll()
-        .execute(),
-    (db, { id, other }) =>
-      db.insertInto('posts').values({ author: id, editor: other }).returning('id').execute(),
-    (db, { id }) =>
-      db
-        .updateTable('users')
-        .set({ score: raw`score + 7` })
-        .where('id', '>', id)
-        .executeTakeFirst()
-        .then((one: object) => ({ ...one })),
-    (db, { id }) => db.deleteFrom('users').where('id', '=', id).returningAll().execute(),
-    (db, { id }) => db.selectFrom('users').selectAll().where('id', '=', id).executeTakeFirst(),
-    db =>
-      db
-        .selectFrom('users')
-        .leftJoin('posts', 'posts.author', 'users.id')
-        .select(['name', 'posts.id'])
-        .orderBy('name')
-        .orderBy('posts.id')
-        .execute(),
-    (db, values) =>
-      raw
-        .raw(rawStatements(values)[values.score % 10]!)
-        .execute(db)
-        .then(({ rows }) => rows),
-    (db, values) =>
-      raw
-        .raw(rawStatements(values)[values.other % 10]!)
-        .execute(db)
-        .then(({ rows }) => rows),
-  ],
-  async transaction(db, depth, run) {
-    const tx = await (depth === 0 ? db.startTransaction() : db.savepoint(`s${depth}`)).execute();
-    try {
-      const result = await run(tx);
-      await (depth === 0 ? tx.commit() : tx.releaseSavepoint(`s${depth}`)).execute();
-      return result;
-    } catch (error) {
-      await (depth === 0 ? tx.rollback() : tx.rollbackToSavepoint(`s${depth}`)).execute();
-      throw error;
-    }
-  },
-};
+async function transaction(db: Loose, depth: number, run: (tx: Loose) => Promise<unknown>) {
+  const tx = await (depth === 0 ? db.startTransaction() : db.savepoint(`s${depth}`)).execute();
+  try {
+    const result = await run(tx);
+    await (depth === 0 ? tx.commit() : tx.releaseSavepoint(`s${depth}`)).execute();
+    return result;
+  } catch (error) {
+    await (depth === 0 ? tx.rollback() : tx.rollbackToSavepoint(`s${depth}`)).execute();
+    throw error;
+  }
+}
 
 /** Returns each step's result or error. `disturb` is called between the steps of transactions. */
 async function runProgram(
-  orm: Orm,
   seed: number,
   dbOf: (step: number) => unknown,
   disturb: () => Promise<unknown>,
@@ -198,8 +126,8 @@ async function runProgram(
     try {
       seen.push(
         await (depth < 3 && chance.chance(0.25)
-          ? orm.transaction(db, depth, body)
-          : chance.pick(orm.operations)(db, values)),
+          ? transaction(db, depth, body)
+          : chance.pick(OPERATIONS)(db, values)),
       );
     } catch (error) {
       const { message, errcode } = (error as Loose).cause ?? error;
@@ -231,45 +159,24 @@ function plainKysely(): Kysely<Loose> {
   return new Kysely({ dialect: new SqliteDialect({ database: { prepare, close() {} } as never }) });
 }
 
-function plainDrizzleDatabase() {
-  const db = plainDatabase();
-  return plainDrizzle(
-    async (text, values, method) => {
-      const statement = db.prepare(text);
-      statement.setReturnArrays(true);
-      if (method === 'run') return { rows: [], ...statement.run(...values) };
-      const rows = statement.all(...values);
-      return { rows: (method === 'get' ? rows[0] : rows) as never };
-    },
-    { schema },
-  );
-}
-
 describe.runIf(HAS_SQLITE).each(SEEDS)('the program of seed %i', { timeout: 180_000 }, seed => {
-  test.each([
-    ['Drizzle', DRIZZLE, plainDrizzleDatabase, (node: Loose) => drizzle(node, { schema })],
-    ['Kysely', KYSELY, plainKysely, (node: Loose) => new Kysely({ dialect: kontikiDialect(node) })],
-  ])(
-    'gives the results and errors of %s on a plain SQLite',
-    async (_, orm, createPlain, create) => {
-      const plain = createPlain();
-      const expected = await runProgram(
-        orm,
-        seed,
-        () => plain,
-        async () => {},
-      );
-      const { cluster, db } = await memoryCluster();
-      await db.exec(SCHEMA);
-      const all = cluster.nodes.map((node): Loose => create(node));
-      // In memory, a read drops the draft, so that it is built again from its record.
-      const disturb = async () =>
-        cluster.nodes.map(node => node.localRead(({ db }) => db.prepare('SELECT 1').get()));
-      const seen = await runProgram(orm, seed, step => all[Math.floor(step / 5) % 3], disturb);
-      for (const [i, outcome] of expected.entries()) expect(seen[i], `step ${i}`).toEqual(outcome);
-      expect(expected.filter((one: Loose) => one?.errcode === 787).length).toBeGreaterThan(0);
-    },
-  );
+  test('gives the results and errors of a plain SQLite', async () => {
+    const plain = plainKysely();
+    const expected = await runProgram(
+      seed,
+      () => plain,
+      async () => {},
+    );
+    const { cluster, db } = await memoryCluster();
+    await db.exec(SCHEMA);
+    const all = cluster.nodes.map(node => new Kysely({ dialect: kontikiDialect(node) }));
+    // In memory, a read drops the draft, so that it is built again from its record.
+    const disturb = async () =>
+      cluster.nodes.map(node => node.localRead(({ db }) => db.prepare('SELECT 1').get()));
+    const seen = await runProgram(seed, step => all[Math.floor(step / 5) % 3], disturb);
+    for (const [i, outcome] of expected.entries()) expect(seen[i], `step ${i}`).toEqual(outcome);
+    expect(expected.filter((one: Loose) => one?.errcode === 787).length).toBeGreaterThan(0);
+  });
 });
 
 const TABLES = [
@@ -290,93 +197,53 @@ const REBUILD = [
 const CASCADE = ['DELETE FROM users WHERE id = 2'];
 const FAILING = ['CREATE TABLE half (n)', 'INSERT INTO missing VALUES (1)'];
 
-function drizzleFolder(migrations: readonly string[][]): string {
-  const folder = temporaryDirectory();
-  onTestFinished(() => removeDirectory(folder));
-  mkdirSync(join(folder, 'meta'));
-  const entries = migrations.map((_, i) => ({ tag: `m${i}`, when: 1000 + i, breakpoints: true }));
-  writeFileSync(join(folder, 'meta/_journal.json'), JSON.stringify({ entries }));
-  for (const [i, statements] of migrations.entries())
-    writeFileSync(
-      join(folder, `m${i}.sql`),
-      `-- note\r\n${statements.join(';--> statement-breakpoint\r\n')};`,
-    );
-  return folder;
+async function run(node: Loose, migrations: string[][]) {
+  const db = new Kysely<Loose>({ dialect: kontikiDialect(node) });
+  const migrationOf = ([first, ...rest]: string[]) => ({
+    async up(db: Kysely<Loose>) {
+      await raw.raw(first!).execute(db);
+      await db.transaction().execute(async tx => {
+        for (const text of rest) await raw.raw(text).execute(tx);
+      });
+    },
+  });
+  const getMigrations = async () =>
+    Object.fromEntries(migrations.map((one, i) => [`m${i}`, migrationOf(one)]));
+  const { error } = await new Migrator({
+    db,
+    provider: allowNewerMigrations(db, { getMigrations }),
+  }).migrateToLatest();
+  if (error) throw error;
 }
 
-test.runIf(HAS_SQLITE)("Drizzle's migrator refuses a new file that is not UTF-8", async () => {
-  const { db } = await memoryCluster(1);
-  const migrationsFolder = drizzleFolder([['CREATE TABLE towns (name)'], []]);
-  const save = (encoding: BufferEncoding) =>
-    writeFileSync(join(migrationsFolder, 'm1.sql'), "INSERT INTO towns VALUES ('Köln')", encoding);
-  save('latin1');
-  await expect(migrate(drizzle(db), { migrationsFolder })).rejects.toThrow('m1.sql has not run');
-  save('utf8');
-  await migrate(drizzle(db), { migrationsFolder });
-  expect(await db.values('SELECT * FROM towns')).toEqual([['Köln']]);
+describe('the migrator', { timeout: 180_000 }, () => {
+  test('runs on all nodes at once, before the cluster has formed, and rebuilds a table', async () => {
+    const cluster = new DatabaseCluster({ requestTimeoutMs: 2000, electionMs: 1000 });
+    const all = [TABLES, REBUILD, CASCADE];
+    const first = run(await cluster.start(1), all);
+    await expect(cluster.sql(1).read(() => {})).rejects.toThrow();
+    await Promise.all([first, ...[2, 3].map(async id => run(await cluster.start(id), all))]);
+    for (const id of [1, 2, 3])
+      expect(await cluster.db(id).all('SELECT * FROM posts')).toEqual([{ author: 1, title: null }]);
+  });
+
+  test('leaves nothing of a failed migration, and lets an older release start', async () => {
+    const { cluster, db } = await memoryCluster();
+    await run(cluster, [TABLES, REBUILD]);
+    await expect(run(cluster, [TABLES, REBUILD, FAILING])).rejects.toThrow(
+      'no such table: missing',
+    );
+    expect(await db.all("SELECT 1 FROM sqlite_schema WHERE name = 'half'")).toEqual([]);
+    await run(cluster, [TABLES]);
+    await run(cluster, [TABLES, REBUILD, CASCADE]);
+    expect(await db.values('SELECT author FROM posts')).toEqual([[1]]);
+  });
 });
 
-const MIGRATORS = {
-  Drizzle: (node: Loose, migrations: string[][]) =>
-    migrate(drizzle(node), { migrationsFolder: drizzleFolder(migrations) }),
-  async Kysely(node: Loose, migrations: string[][]) {
-    const db = new Kysely<Loose>({ dialect: kontikiDialect(node) });
-    const migrationOf = ([first, ...rest]: string[]) => ({
-      async up(db: Kysely<Loose>) {
-        await raw.raw(first!).execute(db);
-        await db.transaction().execute(async tx => {
-          for (const text of rest) await raw.raw(text).execute(tx);
-        });
-      },
-    });
-    const getMigrations = async () =>
-      Object.fromEntries(migrations.map((one, i) => [`m${i}`, migrationOf(one)]));
-    const { error } = await new Migrator({
-      db,
-      provider: allowNewerMigrations(db, { getMigrations }),
-    }).migrateToLatest();
-    if (error) throw error;
-  },
-};
-
-describe.runIf(HAS_SQLITE).each(Object.entries(MIGRATORS))(
-  'the migrator of %s',
-  { timeout: 180_000 },
-  (_, run) => {
-    test('runs on all nodes at once, before the cluster has formed, and rebuilds a table', async () => {
-      const cluster = new DatabaseCluster({ requestTimeoutMs: 2000, electionMs: 1000 });
-      const all = [TABLES, REBUILD, CASCADE];
-      const first = run(await cluster.start(1), all);
-      await expect(cluster.sql(1).read(() => {})).rejects.toThrow();
-      await Promise.all([first, ...[2, 3].map(async id => run(await cluster.start(id), all))]);
-      for (const id of [1, 2, 3])
-        expect(await cluster.db(id).all('SELECT * FROM posts')).toEqual([
-          { author: 1, title: null },
-        ]);
-    });
-
-    test('leaves nothing of a failed migration, and lets an older release start', async () => {
-      const { cluster, db } = await memoryCluster();
-      await run(cluster, [TABLES, REBUILD]);
-      await expect(run(cluster, [TABLES, REBUILD, FAILING])).rejects.toThrow(
-        'no such table: missing',
-      );
-      expect(await db.all("SELECT 1 FROM sqlite_schema WHERE name = 'half'")).toEqual([]);
-      await run(cluster, [TABLES]);
-      await run(cluster, [TABLES, REBUILD, CASCADE]);
-      expect(await db.values('SELECT author FROM posts')).toEqual([[1]]);
-    });
-  },
-);
-
-describe.runIf(HAS_SQLITE)('the drivers', { timeout: 180_000 }, () => {
-  test('take keys and reports, and give raw rows as objects', async () => {
+describe.runIf(HAS_SQLITE)('the dialect', { timeout: 180_000 }, () => {
+  test('takes keys and reports', async () => {
     const { cluster, db } = await memoryCluster();
     await db.exec(SCHEMA);
-    const orm = drizzle(cluster, { schema });
-    const add = () =>
-      orm.transaction(tx => tx.insert(users).values({ name: 'a' }).returning(), { key: 'a' });
-    expect(await add()).toEqual(await add());
     const addWithKysely = () =>
       db.transaction(
         tx =>
@@ -387,15 +254,12 @@ describe.runIf(HAS_SQLITE)('the drivers', { timeout: 180_000 }, () => {
             .execute(),
         { key: 'b' },
       );
-    expect([await addWithKysely(), await addWithKysely()]).toEqual([[{ id: 2 }], [{ id: 2 }]]);
-    expect(await orm.all(sql`SELECT name FROM users ORDER BY id`)).toEqual([
-      { name: 'a' },
-      { name: 'b' },
-    ]);
-    expect(await drizzle(reports(cluster)).$count(users)).toBe(2);
+    expect([await addWithKysely(), await addWithKysely()]).toEqual([[{ id: 1 }], [{ id: 1 }]]);
+    const report = new Kysely<Loose>({ dialect: kontikiDialect(reports(cluster)) });
+    expect(await report.selectFrom('users').select('name').execute()).toEqual([{ name: 'b' }]);
   });
 
-  test("refuse a write through the outer database within Kysely's callback, and no other", async () => {
+  test("refuses a write through the outer database within Kysely's callback, and no other", async () => {
     const { cluster } = await memoryCluster();
     await database(cluster).exec(SCHEMA);
     const db = new Kysely<Loose>({ dialect: kontikiDialect(cluster) });
@@ -413,37 +277,8 @@ describe.runIf(HAS_SQLITE)('the drivers', { timeout: 180_000 }, () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)(
-  'a callback of Drizzle that awaits nothing',
-  { timeout: 180_000 },
-  () => {
-    const add = (tx: Loose, name: string): void => void tx.insert(users).values({ name }).run();
-
-    test.each<[string, (tx: Loose) => unknown, string]>([
-      ['a statement fails', tx => add(tx, 'a'), 'Failed query'],
-      ['it is async, and a statement fails', async tx => add(tx, 'a'), 'Failed query'],
-      [
-        'a nested one fails',
-        tx => void tx.transaction((inner: Loose) => add(inner, 'a')),
-        'Failed query',
-      ],
-      ['it reads a count', tx => void tx.delete(users).run().changes, 'Make the callback async'],
-      ['it reads', tx => void tx.select().from(users).get(), 'Make the callback async'],
-      [
-        'its raw SQL would never run',
-        tx => void tx.run(sql`DELETE FROM posts`),
-        'Make the callback async',
-      ],
-    ])('commits no part if %s', async (_, rest, error) => {
-      const { db } = await memoryCluster(1);
-      await db.exec(SCHEMA);
-      const callback: Loose = (tx: Loose) => {
-        add(tx, 'a');
-        return rest(tx);
-      };
-      await expect(drizzle(db).transaction(callback)).rejects.toThrow(error);
-      await drizzle(db).transaction(tx => add(tx, 'b') as Loose);
-      expect(await db.values('SELECT name FROM users')).toEqual([['b']]);
-    });
-  },
-);
+test('an import of kontiki/drizzle names the driver that replaces it', async () => {
+  await expect(import('../../../src/library/sqlite/drizzle.ts')).rejects.toThrow(
+    'drizzle({ client: libsqlClient(node) })',
+  );
+});

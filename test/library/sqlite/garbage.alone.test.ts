@@ -4,7 +4,6 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Kysely, sql } from 'kysely';
 import { expect, test } from 'vitest';
-import { drizzle } from '../../../src/library/sqlite/drizzle.ts';
 import { database, libsqlClient, type SqlNode } from '../../../src/library/sqlite/index.ts';
 import { kontikiDialect } from '../../../src/library/sqlite/kysely.ts';
 import { hasSqlite } from '../../support/requirements.ts';
@@ -17,10 +16,6 @@ const SELECT = `SELECT hex(zeroblob(${ROW_BYTES / 2}))`;
 /** Each returns a function that runs one transaction. */
 const DRIVERS: Record<string, (node: SqlNode) => () => Promise<unknown>> = {
   'database()': node => () => database(node).transaction(tx => tx.all(SELECT)),
-  'kontiki/drizzle': node => {
-    const db = drizzle(node);
-    return () => db.transaction(async tx => tx.all(SELECT));
-  },
   'kontiki/kysely': node => {
     const db = new Kysely({ dialect: kontikiDialect(node) });
     return () => db.transaction().execute(tx => sql.raw(SELECT).execute(tx));

@@ -49,15 +49,7 @@ beforeAll(async () => {
     dependencies: Record<string, string>;
   };
   const others = Object.keys(dependencies).map(name => name.split('/')[0]!);
-  for (const name of new Set([
-    '@lmdb',
-    '@aws-sdk',
-    '@nestjs',
-    'fastify',
-    'drizzle-orm',
-    'kysely',
-    ...others,
-  ])) {
+  for (const name of new Set(['@lmdb', '@aws-sdk', '@nestjs', 'fastify', 'kysely', ...others])) {
     symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name));
   }
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
@@ -103,6 +95,13 @@ test('the first state machine of the manual runs as plain JavaScript, prints wha
   const { text, prints } = programOf('docs/guide/state-machines.md');
   const { stdout } = await run(process.execPath, [program(text, 'counter.mjs')]);
   expect(stdout).toBe(prints);
+});
+
+test.each([
+  ['drizzle.mjs', "import { drizzle, migrate } from 'kontiki/drizzle';"],
+  ['drizzle.cjs', "require('kontiki/drizzle');"],
+])('kontiki/drizzle names its replacement in %s', async (name, text) => {
+  await expect(run(process.execPath, [program(text, name)])).rejects.toThrow('libsqlClient(node)');
 });
 
 test('errors are shown under their own names', async () => {
@@ -311,11 +310,7 @@ test('its types serve strict TypeScript, from every entry point', {
   ]).catch((error: { stdout: string; stderr: string }) =>
     error.stdout ? error : Promise.reject(error),
   );
-  // Drizzle's own declarations have errors, so its users set skipLibCheck.
-  const errors = stdout
-    .split('\n')
-    .filter(line => !/^(\s|$|\S*node_modules\/drizzle-orm\/)/.test(line));
-  expect([errors, stderr]).toEqual([[], '']);
+  expect([stdout, stderr]).toEqual(['', '']);
 });
 
 test('publint and "Are the types wrong?" find no fault in it', { timeout: 120_000 }, async () => {

@@ -47,8 +47,7 @@ const DRIZZLE = `
   define(true);
   seen.push = await tool('drizzle-kit', 'push', '--force');
   seen.table = (await db.get("SELECT sql FROM sqlite_master WHERE name = 'users'")).sql;
-  [seen.posts] = await db.batch([db.select().from(posts)]);
-  seen.ownDriver = await import('kontiki/drizzle').then(() => 'loads', error => error.message);`;
+  [seen.posts] = await db.batch([db.select().from(posts)]);`;
 
 /** The schema engine in WebAssembly generates the migrations, because the native one is not in the registry. */
 const PRISMA = `
@@ -123,9 +122,9 @@ async function runWith(program: string, ...packages: string[]): Promise<unknown>
 
 describe.runIf(HAS_SQLITE)('stock packages', { timeout: 600_000 }, () => {
   test.each([
-    ['0.45', '0.31', 'loads'],
-    ['1.0.0-rc.6', '1.0.0-rc.6', 'drizzle-orm/libsql'],
-  ])('Drizzle %s migrates, and its push keeps child rows', async (orm, kit, ownDriver) => {
+    ['0.45', '0.31'],
+    ['1.0.0-rc.6', '1.0.0-rc.6'],
+  ])('Drizzle %s migrates, and its push keeps child rows', async (orm, kit) => {
     const seen = await runWith(
       DRIZZLE,
       '@libsql/client',
@@ -135,7 +134,6 @@ describe.runIf(HAS_SQLITE)('stock packages', { timeout: 600_000 }, () => {
     expect(seen, JSON.stringify(seen)).toMatchObject({
       table: expect.stringContaining('AUTOINCREMENT'),
       posts: [{ author: 1 }],
-      ownDriver: expect.stringContaining(ownDriver),
     });
   });
 

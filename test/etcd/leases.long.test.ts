@@ -4,7 +4,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { KontikiError } from '../../src/core/base/errors.ts';
 import type { ProposalSink } from '../../src/core/replica/driver/driver-types.ts';
-import { WIRE_VERSION } from '../../src/core/wire/message.ts';
 import { CompareResult, CompareTarget } from '../../src/etcd/api/kv.ts';
 import { emptyPutRequest, encodePutRequest } from '../../src/etcd/api/kv-codec.ts';
 import { encodeLeaseGrantRequest } from '../../src/etcd/api/lease-codec.ts';
@@ -59,12 +58,10 @@ class Leader {
 
   constructor(prng: Prng) {
     this.#prng = prng;
-    const membership = { committedVersion: () => ({ formats: WIRE_VERSION }) };
     this.keeper = new LeaseKeeper({
       host: systemMemberHost,
       kv,
       driver: this,
-      membership,
     } as unknown as Member);
   }
 

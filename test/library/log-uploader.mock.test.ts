@@ -75,7 +75,7 @@ async function leader(skipCommands: number[] = []) {
     machine: {
       applied,
       maps: { get: () => JSON.stringify(chain) },
-      tables: { supports: () => true, comparison: {} },
+      tables: { comparison: {} },
       state: { description: { replayable: {} } },
     },
     replica: {

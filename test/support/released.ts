@@ -5,7 +5,6 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { WIRE_VERSION } from '../../src/core/wire/message.ts';
 import { requirement } from './requirements.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -27,13 +26,8 @@ export const RELEASED = [
   '0fc000e',
 ] as const;
 export type Released = (typeof RELEASED)[number];
-/** CI runs the programs and rollbacks of this release, and the proof those of all. */
+/** The release from which a rolling upgrade starts. */
 export const LAST_RELEASE: Released = RELEASED.at(-1)!;
-
-/** If the last release has today's cluster format, only a release with the previous format has an upgrade to finish. */
-export function isRolledBackInCi(commit: Released, format: number): boolean {
-  return commit === LAST_RELEASE || format === WIRE_VERSION - 1;
-}
 
 /** False in a copy of the project without its history. */
 export function hasHistory(): boolean {

@@ -1,7 +1,7 @@
 // Turns a failed call into a report: what happened, whether a write took effect, each server's state, and what to do
 // next. The raw text of an RPC error is never shown alone.
 
-import { Code, etcdErrors, kontikiErrors } from '../../etcd/api/errors.ts';
+import { Code, etcdErrors } from '../../etcd/api/errors.ts';
 import { ClientError } from '../../etcd/client/client-error.ts';
 import { LockError } from '../../etcd/client/coordination/lock-error.ts';
 import { CERTIFICATE_REQUIRED, HANDSHAKE_FAILURE } from '../../etcd/grpc/client/channel.ts';
@@ -260,7 +260,6 @@ const ADVICE: Readonly<Record<string, readonly string[]>> = {
   ],
   [etcdErrors.learnerNotReady.text]: ['try again when the learner has caught up'],
   [etcdErrors.memberBadUrls.text]: ['a peer URL looks like http://10.0.0.4:2380'],
-  [kontikiErrors.notAllUpdated.text]: ['kontiki status     shows the versions of the members'],
   [etcdErrors.emptyKey.text]: ['give a key of at least one byte'],
 };
 

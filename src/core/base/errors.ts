@@ -111,7 +111,7 @@ export type ErrorCode =
   | 'KEY_REUSED'
   /** The command's index is in `skipCommands`, so no node applies it. */
   | 'COMMAND_SKIPPED'
-  /** A command or snapshot needs a `commandVersion` or a cluster format that some member lacks. Update all members. */
+  /** A command or snapshot needs a `commandVersion` that some member lacks. Update all members. */
   | 'VERSION_AHEAD'
   /** The stream of `changes()` has a gap. Read the state again, then begin a new stream. */
   | 'READER_TOO_SLOW'

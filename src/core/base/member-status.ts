@@ -92,8 +92,6 @@ export interface ReceivedStatus {
   readonly status: MemberStatus;
   /** 0 for the local member. */
   readonly ageMs: number;
-  /** The connected peers whose release sends no status. Set only for the local member, and never sent. */
-  readonly olderPeers?: readonly number[];
 }
 
 /** Far more than the time for which a status travels, which its age does not include. */

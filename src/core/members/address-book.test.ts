@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Configuration, NodeId } from '../raft/types.ts';
 import { derivedBirth, derivedCluster } from '../wire/derived-identity.ts';
+import { FORMATS_MIN } from '../wire/message.ts';
 import {
   AddressBook,
   encodeAddressBook,
@@ -168,6 +169,7 @@ describe('a cluster of the first release, whose entries know addresses and no re
       data: encodeAddressBook(book.newest, step!.members),
     });
     expect(book.newest).toMatchObject({ cluster: derivedCluster(5), isGiven: false });
-    expect(nextChange(book.newest, view)).toBe(null);
+    expect(nextChange(book.newest, view)).toMatchObject({ changes: [], formats: FORMATS_MIN });
+    expect(nextChange({ ...book.newest, formats: FORMATS_MIN }, view)).toBe(null);
   });
 });

@@ -45,10 +45,7 @@ export class Admission {
     return this.#goal === 'bootstrap' ? peers.map(peer => ({ ...peer, birth: 0 })) : [];
   }
 
-  /**
-   * This node's part of its handshake. Release 0.3 ignores the card and would bootstrap an empty cluster, so
-   * a node that does not agree to one repeats a member: that release then sees a list that differs from its own.
-   */
+  /** This node's part of its handshake. */
   get introduction(): Pick<Introduction, 'members' | 'card'> {
     const members = this.initialMembers;
     const restore = this.restore.status;
@@ -56,7 +53,7 @@ export class Admission {
     if (members.length === 0 || restore === undefined)
       return { members, ...(status && { card: encodeEmptyNodeStatus(status) }) };
     const card = encodeEmptyNodeStatus({ ...status, restore });
-    return { members: [...members, members[0]!], card };
+    return { members, card };
   }
 
   tick(): void {

@@ -9,6 +9,7 @@
 import { isMember } from '../raft/quorum.ts';
 import type { ConfigChange, NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
+import { FORMATS_MIN } from '../wire/message.ts';
 import type { MemberRecord, MembershipVersion, PendingMember } from './address-book.ts';
 import { awaitsDeclaration, type Declarations } from './declarations.ts';
 import { emptyNodeStatusOf } from './empty-node-status.ts';
@@ -42,11 +43,12 @@ export interface LeaderView {
 export function nextChange(membership: MembershipVersion, view: LeaderView): Change | null {
   return (
     recordAddresses(membership, view) ??
+    useFormats(membership, FORMATS_MIN) ??
     view.followDeclared(membership, view) ??
     readmitRejoining(membership, view) ??
     matchPendingByAddress(membership, view) ??
     addPendingMembers(membership, view) ??
-    finishUpgrade(membership, view)
+    useFormats(membership, view.formats)
   );
 }
 
@@ -142,10 +144,10 @@ function addPendingMembers(membership: MembershipVersion, view: LeaderView): Cha
   return null;
 }
 
-/** The last step of an upgrade. */
-function finishUpgrade({ formats }: MembershipVersion, view: LeaderView): Change | null {
-  if (view.formats <= formats) return null;
-  return { changes: [], members: new Map(), pendingMembers: new Map(), formats: view.formats };
+/** Raises the cluster's format. No member has to agree to FORMATS_MIN, because the handshake admits none that reads less. */
+function useFormats(membership: MembershipVersion, formats: number): Change | null {
+  if (formats <= membership.formats) return null;
+  return { changes: [], members: new Map(), pendingMembers: new Map(), formats };
 }
 
 export function remove(id: NodeId, pendingMembers: Change['pendingMembers'] = new Map()): Change {

@@ -137,9 +137,7 @@ export type Notice =
 /** About automatic membership (auto-members.ts). */
 export type DeclaredNotice =
   | { readonly code: 'addingDeclared' | 'addingRetired'; readonly address: string }
-  | { readonly code: 'removingUndeclared'; readonly node: NodeId }
-  /** The cluster's upgrade is not finished. */
-  | { readonly code: 'autoMembersUnused' };
+  | { readonly code: 'removingUndeclared'; readonly node: NodeId };
 
 /** A comparison of the members with the list in force. */
 export interface Mismatch {

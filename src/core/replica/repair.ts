@@ -29,7 +29,7 @@ import { DAMAGE_ADVICE, type Identity } from '../storage/log-store.ts';
 import type { DamagedStore, RepairableStore } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
-import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../wire/message.ts';
 import { divergedFromCluster } from './driver/diverged.ts';
 import { isRemoval, NotRepairedError } from './driver/errors.ts';
 import { explainUnlisted } from './members/auto-members-texts.ts';
@@ -154,7 +154,7 @@ class ReplacementRequest {
       // Without initial members, no empty peer counts this node towards a bootstrap.
       members: [],
       origin: null,
-      formats: WIRE_VERSION_MIN,
+      formats: FORMATS_MIN,
       reads: WIRE_VERSION,
     };
     for (const peer of links.peers) this.#addPeer(peer);

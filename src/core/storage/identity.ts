@@ -11,7 +11,7 @@ import { DAMAGE_ADVICE, type Identity, StorageError } from './log-store.ts';
 
 export const IDENTITY_FILE = 'identity';
 const FILE_BYTES_MAX = 4096;
-/** The format of a directory whose content the previous release can still read. */
+/** The format of a directory that is empty, or that 0.2 or older has written. */
 const FIRST_FORMAT = 1;
 const NEWEST_FORMAT = WIRE_VERSION;
 const VERSION = /^kontiki data directory\nformat (\d{1,9})\n/;

@@ -15,6 +15,7 @@
 import type { Stopwatch } from '../base/stopwatch.ts';
 import type { LogId, LogIndex, NodeId, PersistentState, SnapshotMeta } from '../raft/types.ts';
 import { derivedBirth } from '../wire/derived-identity.ts';
+import { FORMATS_MIN } from '../wire/message.ts';
 import { checkNoDataLossMarker, writeDataLossMarker } from './data-loss-marker.ts';
 import type { Disk, DiskLock, Done } from './disk.ts';
 import {
@@ -243,6 +244,8 @@ export class FileLogStore implements LogStore, UnverifiedFolders {
   readonly #wal: Wal;
   readonly #unwritten = new Map<NoteName, string | null>();
   #closed: Promise<void> | null = null;
+  #hasLog: boolean;
+  #floorRecorded: Promise<void> = Promise.resolve();
   /** Serializes the writes of small files: resolves when the latest one has finished. */
   #lastSmallWrite: Promise<void> = Promise.resolve();
 
@@ -252,6 +255,7 @@ export class FileLogStore implements LogStore, UnverifiedFolders {
     this.notes = notes;
     this.#identity = identity;
     this.recovered = recovered;
+    this.#hasLog = recovered !== null;
     this.#disk = disk;
     this.#lock = lock;
     this.#snapshots = snapshots;
@@ -298,11 +302,35 @@ export class FileLogStore implements LogStore, UnverifiedFolders {
 
   async bootstrap(state: PersistentState): Promise<void> {
     await this.#wal.bootstrap(state.hardState, state.snapshot, state.entries);
+    if (state.snapshot.config.voters.length > 0 && this.#isBelowFloor)
+      this.#identity = { ...this.#identity, formats: FORMATS_MIN };
     await writeIdentity(this.#disk, { ...this.identity, begun: true });
+    this.#hasLog = true;
   }
 
   append(batch: LogBatch, done: Done): void {
+    if (batch.entries.length > 0 || batch.snapshot !== null) this.#recordFloor();
     this.#wal.append(batch, done);
+  }
+
+  get #isBelowFloor(): boolean {
+    return (this.#identity.formats ?? 0) < FORMATS_MIN;
+  }
+
+  /**
+   * A release that would misread new entries and snapshots must refuse the directory before it holds one. The format is not
+   * recorded earlier, so that a node which has only waited beside a cluster of such a release can go back to it.
+   */
+  #recordFloor(): void {
+    if (!this.#isBelowFloor || !this.#hasLog) return;
+    this.#floorRecorded = this.useFormats(FORMATS_MIN);
+    this.#wal.holdUntil(this.#floorRecorded);
+  }
+
+  async #afterFloor(create: () => Promise<SnapshotWriter>): Promise<SnapshotWriter> {
+    this.#recordFloor();
+    await this.#floorRecorded;
+    return create();
   }
 
   flush(): void {
@@ -318,11 +346,11 @@ export class FileLogStore implements LogStore, UnverifiedFolders {
   }
 
   createSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter> {
-    return this.#snapshots.create(meta);
+    return this.#afterFloor(() => this.#snapshots.create(meta));
   }
 
   receiveSnapshot(from: NodeId, meta: SnapshotMeta): Promise<SnapshotWriter> {
-    return this.#snapshots.receive(from, meta);
+    return this.#afterFloor(() => this.#snapshots.receive(from, meta));
   }
 
   openSnapshot(meta: SnapshotMeta): Promise<SnapshotReader | null> {

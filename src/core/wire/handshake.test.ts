@@ -1,6 +1,5 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { helloOfFirstRelease } from '../../../test/core/conformance/transport-tools.ts';
 import { WireError } from './bytes.ts';
 import {
   agreeOnVersion,
@@ -9,8 +8,6 @@ import {
   HELLO_BYTES,
   type Hello,
   helloBytes,
-  nodeOfFirstRelease,
-  refuseFirstRelease,
 } from './handshake.ts';
 import type { Introduction } from './introduction.ts';
 
@@ -91,20 +88,10 @@ test('whatever is not a hello is a WireError', async () => {
 
 test('two sides agree on the highest version that both speak', () => {
   const range = (versionMin: number, versionMax: number) => ({ versionMin, versionMax });
-  expect(agreeOnVersion(range(1, 3), range(2, 5))).toBe(3);
-  expect(agreeOnVersion(range(4, 5), range(1, 4))).toBe(4);
-  expect(agreeOnVersion(range(1, 1), range(2, 2))).toBeNull();
-});
-
-test('the first release is known by its shorter hello, and gets an answer in its own form', () => {
-  const bytes = helloOfFirstRelease();
-  expect(nodeOfFirstRelease(bytes)).toBe(2);
-  expect(nodeOfFirstRelease(bytes.subarray(0, 35))).toBe(null);
-  expect(nodeOfFirstRelease(encodeHello(HELLO))).toBe(null);
-  const answer = refuseFirstRelease({ ...HELLO, purpose: 'messages', versionMin: 3, nodeId: 1 });
-  expect(answer.length).toBe(36);
-  expect([...answer.subarray(4, 8)]).toEqual([3, 3, 0, 1]);
-  expect(nodeOfFirstRelease(answer)).toBe(1);
+  expect(agreeOnVersion(range(3, 13), range(12, 15))).toBe(13);
+  expect(agreeOnVersion(range(14, 15), range(3, 14))).toBe(14);
+  expect(agreeOnVersion(range(12, 12), range(13, 13))).toBeNull();
+  expect(agreeOnVersion(range(3, 11), range(3, 13))).toBeNull();
 });
 
 test('an address that is too long for a handshake is sent as unknown', () => {

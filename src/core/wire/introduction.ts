@@ -33,11 +33,11 @@ export interface Introduction {
   readonly card?: string;
   /** The node keeps an upgrade unfinished, so that it can be rolled back (members/formats.ts). */
   readonly holdsUpgrade?: boolean;
-  /** The IP addresses at which the node is connected to its peers, for a dialer whose DNS is stale. Since version 5. */
+  /** The IP addresses at which the node is connected to its peers, for a dialer whose DNS is stale. */
   readonly peerIps?: readonly PeerAddress[];
-  /** The peer scope, which the TCP transport adds and checks. Releases before 0.5 ignore it. */
+  /** The peer scope, which the TCP transport adds and checks. */
   readonly scope?: string;
-  /** Lets a node that is refused as removed compare its log with the sender's. Since version 6. */
+  /** Lets a node that is refused as removed compare its log with the sender's. */
   readonly history?: History;
 }
 
@@ -87,7 +87,7 @@ export function encodeIntroduction(writer: ByteWriter, introduction: Introductio
     writer.bytes(encodeAddress(member.address));
     writer.varint(member.birth);
   }
-  // The remaining fields are optional, because older releases end the record here.
+  // The remaining fields are optional, and the record ends after the last one that is set.
   const { card, holdsUpgrade = false, peerIps = [], scope, history } = introduction;
   const hasScope = scope !== undefined || history !== undefined;
   const hasIpList = peerIps.length > 0 || hasScope;

@@ -7,12 +7,7 @@ import type { Entry } from '../raft/types.ts';
 import { ByteReader, ByteWriter, WireError } from './bytes.ts';
 import { decodeEntries, ENTRIES_PER_RUN_MAX, encodeEntries } from './entry.ts';
 import { FrameSplitter } from './frame.ts';
-import {
-  decodeMessages,
-  encodeMessages,
-  MESSAGES_PER_FRAME_MAX,
-  WIRE_VERSION_MIN,
-} from './message.ts';
+import { decodeMessages, encodeMessages, FORMATS_MIN, MESSAGES_PER_FRAME_MAX } from './message.ts';
 
 function frames(messages: readonly Message[]): Uint8Array[] {
   const writer = new ByteWriter();
@@ -61,19 +56,18 @@ describe.each(Object.entries(BY_KIND))('a message of kind %s', (_, arbitrary) =>
   });
 });
 
-test('a member of the release before gets all that it understands, and the rest promises nothing', async () => {
+test('a member of the previous release gets the same messages, and older frames are refused', async () => {
   await fc.assert(
     fc.property(arbitraryMessage, message => {
-      const writer = new ByteWriter();
-      encodeMessages(writer, [message], WIRE_VERSION_MIN);
-      Reflect.deleteProperty(message, 'marks');
-      const received: Message[] = [];
-      new FrameSplitter().push(writer.copy(), body => received.push(...decodeMessages(body)));
-      if (message.kind === 'append') Object.assign(message, { mayHoldLease: true });
-      const silent = { patienceMs: 0, lacksState: false };
-      expect(received).toEqual([
-        message.kind === 'appendAccepted' ? { ...message, ...silent } : message,
-      ]);
+      const decoded = (version: number) => {
+        const writer = new ByteWriter();
+        encodeMessages(writer, [message], version);
+        const received: Message[] = [];
+        new FrameSplitter().push(writer.copy(), body => received.push(...decodeMessages(body)));
+        return received;
+      };
+      expect(decoded(FORMATS_MIN)).toEqual([message]);
+      expect(() => decoded(FORMATS_MIN - 1)).toThrow(WireError);
     }),
   );
 });

@@ -374,13 +374,6 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       'The leader is not sure that its cluster still holds the lease, so it acknowledges no writes.',
     advice: 'Make the checkpoint store reachable again. The cluster then continues by itself.',
   },
-  LEASE_UNUSED: {
-    only: 'library',
-    severity: 'critical',
-    impact: 'degraded',
-    meaning: 'The lease prevents no split brain until the upgrade is finished.',
-    advice: 'Update all instances, and remove the option finishUpgrade.',
-  },
   LOCKS_DELAYED: {
     only: 'library',
     severity: 'warning',

@@ -165,16 +165,7 @@ describe('the cluster report', () => {
     ]);
   });
 
-  test('a peer of an older release is up, and its status from before a rollback is not shown', () => {
-    const known = [{ ...status(1), olderPeers: [3] }, status(2)];
-    for (const statuses of [known, [...known, status(3, {}, 60_000)]]) {
-      const report = reportOf(statuses);
-      expect(report).toMatchObject({ state: 'healthy', titles: ['VERSIONS_MIXED'] });
-      expect(report.members[2]).toMatchObject({ isReachable: true, version: null });
-    }
-  });
-
-  test('a peer that has not been asked for its status does not count as an older release', () => {
+  test('a peer that has not been asked for its status is no problem', () => {
     expect(reportOf([status(2), status(1)]).titles).toEqual([]);
   });
 

@@ -36,7 +36,6 @@ export type ProblemName =
   | 'STORE_LOST_DATA'
   | 'LEASE_FAILING'
   | 'LEASE_EXPIRED'
-  | 'LEASE_UNUSED'
   | 'LOCKS_DELAYED'
   | 'CERTIFICATE_EXPIRING'
   | 'VERSIONS_MIXED'

@@ -46,11 +46,11 @@ test('the contents list each English page', () => {
   expect([...new Set(listed)].sort()).toEqual([...english, 'ARCHITECTURE.md'].sort());
 });
 
-test('among the paths, only the upgrade guide names older releases', () => {
+test('among the paths, no page names the first releases', () => {
   const paths = linksOf(CONTENTS.split('\n## Reference\n')[0]!);
   const release =
     /\b(?:of|from|to|before|since|until|runs?|release|Kontiki) 0\.[1-6]\b(?![.\d]| [s%m])/;
-  expect(paths.filter(page => release.test(textOf(page)))).toEqual(['docs/operate/upgrade.md']);
+  expect(paths.filter(page => release.test(textOf(page)))).toEqual([]);
 });
 
 test('the addresses that messages name are there', () => {

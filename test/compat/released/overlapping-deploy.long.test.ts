@@ -1,8 +1,7 @@
 // A platform gives each deploy an empty disk, and stops the old process some seconds after the new one is ready.
 // With 0.8, every such deploy started and ended healthy.
 
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { NodeTables } from '../../../src/library/node/tables/node-tables.ts';
+import { expect, test } from 'vitest';
 import { IDS, Site } from '../../library/scenarios/lineage-site.ts';
 import { MemoryDirectory } from '../../support/memory-backups.ts';
 
@@ -65,20 +64,6 @@ test.each(Object.keys(ENDINGS))('the contest stays open after %s', async name =>
   await next.swapDisks();
   await next.up();
   expect(await next.waitsFor()).toContain('original was running');
-});
-
-test('the contest stays open while a rollback to 0.9 is possible, which would not reopen it', async () => {
-  // No option starts a cluster in format 10 any more, but one that was upgraded from 0.9 may still have it.
-  const { supports } = NodeTables.prototype;
-  const spy = vi.spyOn(NodeTables.prototype, 'supports');
-  spy.mockImplementation(function (this: NodeTables, feature) {
-    return feature !== 'orderlyStops' && supports.call(this, feature);
-  });
-  onTestFinished(() => spy.mockRestore());
-  const old = await first([1]);
-  const next = await overlap(old, [1], 8);
-  await old.close();
-  expect(await alarmsOf(next)).toContain('still running');
 });
 
 test('the original restarts with its data after later deploys, which reopens the contest', async () => {

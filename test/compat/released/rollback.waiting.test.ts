@@ -1,39 +1,28 @@
-// A service of 0.3 or later is updated to today's build and rolled back, one member at a time, and then updated
-// for good.
+// A service of the last release is updated to today's build and rolled back, one member at a time and under writes, and
+// then updated for good.
 
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { supports } from '../../../src/core/members/features.ts';
-import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
-import { sampledInCi } from '../../support/proof.ts';
-import { buildReleased, isRolledBackInCi, type Released } from '../../support/released.ts';
-
-type Release = typeof present;
-type Node = present.KontikiNode<Counter>;
-type Extra = { readonly finishUpgrade?: boolean };
-type Start = (release: Release, i: number, extra: Extra) => Promise<Node>;
-
-class Counter {
-  value = 0;
-  apply = (step: number) => (this.value += step);
-  snapshot = () => this.value;
-  restore = (value: number) => void (this.value = value);
-}
-
-const TIMING = { heartbeatMs: 50, electionMs: 500, snapshotCount: 20 };
+import { LAST_RELEASE } from '../../support/released.ts';
+import {
+  Counter,
+  type Extra,
+  instanceStarter,
+  load,
+  type Node,
+  nodeStarter,
+  type Release,
+  type Start,
+  TIMING,
+} from './starters.ts';
 
 /** Longer than the leader waits after a removal before it finishes an upgrade. */
 const WOULD_FINISH_MS = 7000;
 
-async function load(commit: Released): Promise<Release> {
-  return import(/* @vite-ignore */ pathToFileURL(await buildReleased(commit, 'node/index')).href);
-}
-
-const older = await load('02e9781');
+const older = await load(LAST_RELEASE);
 
 class Service {
   readonly nodes: Node[];
@@ -46,9 +35,9 @@ class Service {
     this.start = start;
   }
 
-  /** A cluster of `release`, unless `start` chooses the release itself. */
-  static async of(size: number, start: Start, release = older): Promise<Service> {
-    const nodes = await Promise.all(Array.from({ length: size }, (_, i) => start(release, i, {})));
+  /** A cluster of the last release, unless `start` chooses the release itself. */
+  static async of(size: number, start: Start): Promise<Service> {
+    const nodes = await Promise.all(Array.from({ length: size }, (_, i) => start(older, i, {})));
     await Promise.all(nodes.map(node => node.ready));
     nodes[0]!.schedule('nightly', { cron: '0 3 1 1 *' }, () => {});
     await expect.poll(() => nodes[0]!.schedules.list(), { timeout: 10_000 }).toHaveLength(1);
@@ -59,27 +48,44 @@ class Service {
     await Promise.all(this.nodes.map(node => node.kill()));
   }
 
-  async updateRollBackAndFinish(
-    release: Release,
-    format: number,
-    hasStandbys = false,
-  ): Promise<void> {
+  async updateRollBackAndFinish(hasStandbys = false): Promise<void> {
+    const acknowledged: string[] = [];
+    const writing = new AbortController();
+    onTestFinished(() => writing.abort());
+    const written = this.#write(acknowledged, writing.signal);
     const all = [...this.nodes.keys()];
-    // The nodes of 0.3 have no `clusterFormat`.
-    const formats = () => [...new Set(this.nodes.flatMap(node => node.clusterFormat ?? []))];
+    const formats = () => [...new Set(this.nodes.map(node => node.clusterFormat))];
     await this.#deploy(present, all.slice(0, 2), { finishUpgrade: false });
-    await this.#deploy(release, all.slice(0, 2));
+    await this.#deploy(older, all.slice(0, 2));
     await this.#deploy(present, all, { finishUpgrade: false });
-    if (format < WIRE_VERSION) await pause(WOULD_FINISH_MS);
-    expect(formats()).toEqual([format]);
-    await this.#deploy(release, all);
+    await pause(WOULD_FINISH_MS);
+    expect(formats()).toEqual([FORMATS_MIN]);
+    await this.#deploy(older, all);
     await this.#deploy(present, all.slice(0, -1));
     // The old replica leaves the lease to a new one, and becomes its standby.
-    if (hasStandbys) await this.#deploy(release, all.slice(-1));
-    expect(formats()).toEqual([format]);
+    if (hasStandbys) await this.#deploy(older, all.slice(-1));
+    expect(formats()).toEqual([FORMATS_MIN]);
     await this.#deploy(present, all.slice(-1));
     await expect.poll(formats, { timeout: 120_000 }).toEqual([WIRE_VERSION]);
+    writing.abort();
+    await written;
     await this.useEveryFeature();
+    const stored = new Map(await this.nodes[0]!.map('writes').entries());
+    expect(acknowledged.length).toBeGreaterThan(50);
+    expect(acknowledged.filter(key => !stored.has(key))).toEqual([]);
+  }
+
+  /** Writes through each node in turn, also while it stops or starts. */
+  async #write(acknowledged: string[], signal: AbortSignal): Promise<void> {
+    for (let n = 0; !signal.aborted; n++) {
+      try {
+        await this.nodes[n % this.nodes.length]!.map('writes').set(`${n}`, n);
+        acknowledged.push(`${n}`);
+      } catch {
+        // Only an acknowledged write has to be there.
+      }
+      await pause(50);
+    }
   }
 
   async useEveryFeature(): Promise<void> {
@@ -107,57 +113,39 @@ class Service {
   }
 }
 
-const FORMATS = [
-  ['02e9781', 4],
-  ['de3bbbd', 5],
-  ['2d14de7', 6],
-  ['949c39d', 7],
-  ['be93170', 8],
-  ['30784ae', 9],
-  ['f36a7b3', 10],
-  ['346d8cb', 11],
-  ['81c0256', 12],
-] as const;
+describe('from the last release', { timeout: 600_000 }, () => {
+  test('nodes with disks keep their state', async () => {
+    await using service = await Service.of(3, await nodeStarter());
+    await service.updateRollBackAndFinish();
+    await service.nodes[0]!.close();
+    await expect(service.start(older, 0, {})).rejects.toMatchObject({ code: 'STORAGE_VERSION' });
+  });
 
-describe.each(sampledInCi(FORMATS, ([commit, format]) => isRolledBackInCi(commit, format)))(
-  'from %s',
-  { timeout: 600_000 },
-  async (commit, format) => {
-    const release = await load(commit);
+  test('seven instances without a store, guests among them, keep their state', async () => {
+    await using service = await Service.of(7, await instanceStarter(7));
+    await service.updateRollBackAndFinish();
+  });
 
-    test('nodes with fixed ids keep their state', async () => {
-      await using service = await Service.of(3, await nodeStarter(), release);
-      await service.updateRollBackAndFinish(release, format);
-      if (format === WIRE_VERSION) return;
-      await service.nodes[0]!.close();
-      await expect(service.start(release, 0, {})).rejects.toMatchObject({
-        code: 'STORAGE_VERSION',
-      });
-    });
+  test('instances with a store keep their state', async () => {
+    await using service = await Service.of(3, await instanceStarter(3, 'shared'));
+    await service.updateRollBackAndFinish();
+  });
 
-    test('seven instances, guests among them, keep their state', async () => {
-      await using service = await Service.of(7, await instanceStarter(7), release);
-      await service.updateRollBackAndFinish(release, format);
-    });
+  test('replicas that share only a store keep serving', async () => {
+    await using service = await Service.of(2, await instanceStarter(2, 'isolated'));
+    await service.updateRollBackAndFinish(true);
+  });
 
-    // Not runIf(), because a skipped test fails the proof.
-    if (supports(format, 'storeJournal'))
-      test('replicas that share only a store keep serving', async () => {
-        await using service = await Service.of(2, await standbyStarter(2), release);
-        await service.updateRollBackAndFinish(release, format, true);
-      });
+  test('a mix of releases bootstraps in the format of the older', async () => {
+    const start = await instanceStarter(3);
+    const mixed: Start = (_, i, extra) => start(i === 2 ? older : present, i, extra);
+    await using service = await Service.of(3, mixed);
+    await service.useEveryFeature();
+    expect(service.nodes[0]!.clusterFormat).toBe(FORMATS_MIN);
+  });
+});
 
-    test(`a mix of releases bootstraps in format ${format}`, async () => {
-      const start = await instanceStarter(3);
-      const mixed: Start = (_, i, extra) => start(i === 2 ? release : present, i, extra);
-      await using service = await Service.of(3, mixed);
-      await service.useEveryFeature();
-      expect(service.nodes[0]!.clusterFormat).toBe(format);
-    });
-  },
-);
-
-test('instances of 0.3 are refused after the upgrade, and start no cluster of their own', {
+test('instances of the last release are refused after the upgrade, and start no cluster of their own', {
   timeout: 120_000,
 }, async () => {
   const addresses = (await freePorts(6)).map(port => `127.0.0.1:${port}`);
@@ -175,8 +163,7 @@ test('instances of 0.3 are refused after the upgrade, and start no cluster of th
     });
   await using service = await Service.of(3, (_, i) => start(present, i, () => listed));
   listed = addresses;
-  // Their list lacks the running cluster, so only its probes can keep them from a bootstrap.
-  const late = await Promise.all([3, 4, 5].map(i => start(older, i, () => addresses.slice(3))));
+  const late = await Promise.all([3, 4, 5].map(i => start(older, i, () => listed)));
   onTestFinished(async () => void (await Promise.all(late.map(node => node.kill()))));
   await until('all three are reported', () => errors.length >= 3);
   await pause(2 * WOULD_FINISH_MS);
@@ -187,51 +174,3 @@ test('instances of 0.3 are refused after the upgrade, and start no cluster of th
   await service.useEveryFeature();
   expect(service.nodes[0]!.members.list()).toHaveLength(3);
 });
-
-async function nodeStarter(): Promise<Start> {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
-  const ports = await freePorts(3);
-  const peers = Object.fromEntries(ports.map((port, i) => [i + 1, `127.0.0.1:${port}`]));
-  return (release, i, extra) =>
-    release.createNode({
-      ...TIMING,
-      ...extra,
-      id: i + 1,
-      peers,
-      machine: new Counter(),
-      storage: release.fileStorage(join(directory, `node-${i}`)),
-      transport: release.tcpTransport(),
-    });
-}
-
-async function instanceStarter(size: number): Promise<Start> {
-  const addresses = (await freePorts(size)).map(port => `127.0.0.1:${port}`);
-  return (release, i, extra) =>
-    release.createNode({
-      ...TIMING,
-      ...extra,
-      instances: addresses,
-      address: addresses[i]!,
-      machine: new Counter(),
-      transport: release.tcpTransport(),
-    });
-}
-
-/** Each replica lists only itself, so all but the holder of the lease are standbys. */
-async function standbyStarter(size: number): Promise<Start> {
-  const store = temporaryDirectory();
-  onTestFinished(() => removeDirectory(store));
-  const addresses = (await freePorts(size)).map(port => `127.0.0.1:${port}`);
-  return (release, i, extra) =>
-    release.createNode({
-      ...TIMING,
-      ...extra,
-      instances: [addresses[i]!],
-      address: addresses[i]!,
-      anyReplicaCount: true,
-      checkpoint: { store: release.backupDirectory(store), requireLease: true },
-      machine: new Counter(),
-      transport: release.tcpTransport(),
-    });
-}

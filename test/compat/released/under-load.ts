@@ -15,19 +15,30 @@ interface Run {
   readonly now: ProcessCluster;
   readonly client: EtcdClient;
   readonly workload: Workload;
+  /** The same members with another released build. It starts none. */
+  released(commit: Released): Promise<ProcessCluster>;
 }
 
 /** Runs `upgrade` on a cluster of that build that is written to; then every acknowledged write must be there. */
 export async function underLoad(commit: Released, upgrade: (run: Run) => Promise<void>) {
   const directory = temporaryDirectory();
   const ports = await freePorts(2 * MEMBERS.length);
-  const command = [process.execPath, await buildReleased(commit, 'cli/main'), 'serve'];
+  const commandOf = async (of: Released) => [
+    process.execPath,
+    await buildReleased(of, 'cli/main'),
+    'serve',
+  ];
+  const others: ProcessCluster[] = [];
+  const released = async (of: Released) => {
+    others.push(await ProcessCluster.create({ directory, ports, command: await commandOf(of) }));
+    return others.at(-1)!;
+  };
   const now = await ProcessCluster.create({ directory, ports });
-  const before = await ProcessCluster.start({ directory, ports, command });
+  const before = await ProcessCluster.start({ directory, ports, command: await commandOf(commit) });
   const client = new EtcdClient({ endpoints: now.endpoints, deadlineMs: 20_000 });
   const workload = new Workload(now.endpoints, CLIENTS);
   try {
-    await upgrade({ before, now, client, workload });
+    await upgrade({ before, now, client, workload, released });
     await workload.timeToWrite(20_000);
     await workload.stop();
     const { lost, ghosts, strange } = judge(workload.history, await client.getAll('own/'));
@@ -36,8 +47,7 @@ export async function underLoad(commit: Released, upgrade: (run: Run) => Promise
   } finally {
     await workload.stop();
     client.close();
-    await before.stop();
-    await now.stop();
+    for (const cluster of [before, now, ...others]) await cluster.stop();
     removeDirectory(directory);
   }
 }

@@ -4,13 +4,12 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import type { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { removeDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import type { ProcessCluster } from '../../support/processes.ts';
-import { sampledInCi } from '../../support/proof.ts';
-import { hasHistory, isRolledBackInCi } from '../../support/released.ts';
+import { hasHistory, LAST_RELEASE } from '../../support/released.ts';
 import { change, MEMBERS, underLoad } from './under-load.ts';
 
 async function finish(client: EtcdClient) {
@@ -29,6 +28,10 @@ async function idsOf(cluster: ProcessCluster) {
   return all.map(({ header }) => [header!.clusterId, header!.memberId]);
 }
 
+function identityOf(cluster: ProcessCluster, member: number): string {
+  return readFileSync(`${cluster.member(member).dataDir}/member/identity`, 'utf8');
+}
+
 /** The released build refuses the data, and says why. */
 async function refusesTheData(before: ProcessCluster, member: number, words: string) {
   before.spawn(member);
@@ -37,13 +40,11 @@ async function refusesTheData(before: ProcessCluster, member: number, words: str
 }
 
 test.skipIf(!hasHistory())(
-  'members of 9cc92a9 go over and back, and once the upgrade is finished there is no way back',
+  'members of the last release are updated and rolled back, until the upgrade is finished',
   () =>
-    underLoad('9cc92a9', async ({ before, now, client }) => {
+    underLoad(LAST_RELEASE, async ({ before, now, client }) => {
       for (const member of MEMBERS) await change(before, now, member);
-      const open = await client.upgrade();
-      expect(open).toMatchObject({ behind: [] });
-      expect(open.formats).toBeLessThan(open.newest);
+      expect(await client.upgrade()).toMatchObject({ formats: FORMATS_MIN, newest: WIRE_VERSION });
       for (const member of MEMBERS) await change(now, before, member);
       for (const member of MEMBERS) {
         if (member > 0)
@@ -51,9 +52,46 @@ test.skipIf(!hasHistory())(
         await change(before, now, member);
       }
       await finish(client);
+      await until('it is marked', () => identityOf(now, 0).includes(`format ${WIRE_VERSION}\n`));
+      await now.member(0).terminate();
+      await refusesTheData(before, 0, 'newer Kontiki');
+      await now.restart(0);
+    }),
+  300_000,
+);
+
+test.skipIf(!hasHistory())(
+  'members of the last release that have never finished an upgrade are raised to its format, and keep their ids',
+  () =>
+    underLoad('9cc92a9', async ({ before, now, client, released }) => {
+      const ids = await idsOf(before);
+      const last = await released(LAST_RELEASE);
+      for (const member of MEMBERS) await change(before, last, member);
+      expect(await client.upgrade()).toMatchObject({ formats: 3 });
+      for (const member of MEMBERS) await change(last, now, member);
+      await expect.poll(async () => (await client.upgrade()).formats).toBe(FORMATS_MIN);
+      expect(await idsOf(now)).toEqual(ids);
       await now.member(0).terminate();
       await refusesTheData(before, 0, 'STORAGE_VERSION');
       await now.restart(0);
+      for (const member of MEMBERS) await change(now, last, member);
+      expect(await idsOf(last)).toEqual(ids);
+    }),
+  300_000,
+);
+
+test.skipIf(!hasHistory())(
+  'a member that is updated beside those of 0.10 names the step, and can go back',
+  () =>
+    underLoad('346d8cb', async ({ before, now, workload }) => {
+      expect(await before.member(0).terminate()).toBe(0);
+      const identity = identityOf(before, 0);
+      now.spawn(0);
+      await now.member(0).waitForOutput('Upgrade all nodes to 0.12 first');
+      await workload.timeToWrite(20_000);
+      expect((await fetch(`http://${now.endpoints[0]}/readyz`)).status).toBe(503);
+      await change(now, before, 0);
+      expect(identityOf(before, 0)).toBe(identity);
     }),
   300_000,
 );
@@ -69,49 +107,11 @@ test.skipIf(!hasHistory())(
       await now.ready();
       await finish(client);
       const wiped = await now.follower();
-      const identity = `${now.member(wiped).dataDir}/member/identity`;
-      await until('it is marked', () => !readFileSync(identity, 'utf8').includes('format 1\n'));
       expect(await now.member(wiped).terminate()).toBe(0);
       await refusesTheData(before, wiped, 'has data format');
       removeDirectory(now.member(wiped).dataDir);
       await now.restart(wiped);
       expect(await idsOf(now)).toEqual(ids);
-    }),
-  300_000,
-);
-
-test.skipIf(!hasHistory()).each(
-  sampledInCi(
-    [
-      ['02e9781', 4],
-      ['de3bbbd', 5],
-      ['2d14de7', 6],
-      ['949c39d', 7],
-      ['be93170', 8],
-      ['30784ae', 9],
-      ['f36a7b3', 10],
-      ['346d8cb', 11],
-      ['81c0256', 12],
-    ] as const,
-    ([commit, format]) => isRolledBackInCi(commit, format),
-  ),
-)(
-  'members of %s are updated and rolled back, until the upgrade is finished',
-  (commit, formats) =>
-    underLoad(commit, async ({ before, now, client }) => {
-      for (const member of MEMBERS) await change(before, now, member);
-      expect(await client.upgrade()).toMatchObject({ formats, newest: WIRE_VERSION });
-      for (const member of MEMBERS) await change(now, before, member);
-      for (const member of MEMBERS) await change(before, now, member);
-      await finish(client);
-      if (formats === WIRE_VERSION) return;
-      const identity = `${now.member(0).dataDir}/member/identity`;
-      await until('it is marked', () =>
-        readFileSync(identity, 'utf8').includes(`format ${WIRE_VERSION}\n`),
-      );
-      await now.member(0).terminate();
-      await refusesTheData(before, 0, 'newer Kontiki');
-      await now.restart(0);
     }),
   300_000,
 );

@@ -265,6 +265,7 @@ const INSTANCE_STATUS: InstanceStatus = {
   copy: { index: 6, token: 7 },
   founded: 8,
   outlives: [9],
+  reads: 12,
 };
 
 const STORE_CHECKS: CheckCommand[] = [
@@ -463,7 +464,12 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   ],
   'card of a named node': RESTORE_STATUSES.map(restore => encodeEmptyNodeStatus({ restore })),
   'automatic membership': [
-    encodeAddressBook({ cluster: 1, members: new Map(), formats: 5, declared: DECLARED }),
+    encodeAddressBook({
+      cluster: 1,
+      members: new Map(),
+      formats: 5,
+      declared: { ...DECLARED, retired: [] },
+    }),
     encodeEmptyNodeStatus(new Application(['a:1', 'b:1'], true).status),
     memberCard(DECLARED).card!,
     encodeAddressBook({

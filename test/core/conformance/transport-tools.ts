@@ -3,14 +3,9 @@
 
 import net from 'node:net';
 import type { LinkClock } from '../../../src/core/transport/transport.ts';
-import { crc32c } from '../../../src/core/wire/crc32c.ts';
 import type { Hello } from '../../../src/core/wire/handshake.ts';
-import {
-  encodeHello,
-  HELLO_BYTES,
-  WIRE_VERSION_MAX,
-  WIRE_VERSION_MIN,
-} from '../../../src/core/wire/handshake.ts';
+import { encodeHello, HELLO_BYTES } from '../../../src/core/wire/handshake.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
 
 export class ManualClock implements LinkClock {
   #now = 0;
@@ -48,8 +43,8 @@ export class ManualClock implements LinkClock {
 
 export function helloBytes(fields: Partial<Hello>): Uint8Array {
   return encodeHello({
-    versionMin: WIRE_VERSION_MIN,
-    versionMax: WIRE_VERSION_MAX,
+    versionMin: FORMATS_MIN,
+    versionMax: WIRE_VERSION,
     clusterId: 7,
     nodeId: 2,
     expected: 1,
@@ -58,15 +53,6 @@ export function helloBytes(fields: Partial<Hello>): Uint8Array {
     introduction: null,
     ...fields,
   });
-}
-
-/** The 36 bytes of node 2 of cluster 1, in which it speaks version 2 and dials node 1. */
-export function helloOfFirstRelease(): Uint8Array {
-  const bytes = new Uint8Array(36);
-  bytes.set([0x4b, 0x4e, 0x54, 0x4b, 2, 2]);
-  [bytes[8], bytes[16], bytes[24]] = [1, 2, 1];
-  new DataView(bytes.buffer).setUint32(32, crc32c(bytes, 0, 32), true);
-  return bytes;
 }
 
 /** One end of a connection, with everything that came in. */

@@ -2,7 +2,7 @@
 // test/compat/released/rollback.waiting.test.ts.
 
 import { describe, expect, test } from 'vitest';
-import { FORMATS_PREVIOUS, WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { Service } from '../../library/instances/virtual-service.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
 import { stormClock } from '../../support/storm-seeds.ts';
@@ -23,11 +23,11 @@ describe('nodes with fixed ids', () => {
       await cluster.start(id, { with: ids, options: id === holder ? HOLD : {} });
     await cluster.leader();
     await cluster.clock.advance(LONG_MS);
-    expect(formats()).toEqual([FORMATS_PREVIOUS]);
+    expect(formats()).toEqual([FORMATS_MIN]);
     expect(cluster.log.filter(line => line.includes('finishUpgrade: false'))).toHaveLength(1);
     await cluster.stop(holder);
     await cluster.clock.advance(LONG_MS);
-    expect(formats()).toEqual([FORMATS_PREVIOUS]);
+    expect(formats()).toEqual([FORMATS_MIN]);
     await cluster.start(holder);
     await cluster.clock.until(() => formats().join() === `${WIRE_VERSION}`);
   });
@@ -62,7 +62,7 @@ describe('instances', () => {
     await service.done(first[0].close());
     await service.clock.advance(LONG_MS);
     expect(guest.instances.find(({ id }) => id === guest.id)?.isGuest).toBe(true);
-    expect(formatsOf([...later, guest])).toEqual([FORMATS_PREVIOUS]);
+    expect(formatsOf([...later, guest])).toEqual([FORMATS_MIN]);
     await service.done(guest.close());
     await service.clock.until(() => formatsOf(later).join() === `${WIRE_VERSION}`, LONG_MS);
   });

@@ -12,7 +12,7 @@ import { SESSION_PREFIX, SessionTable } from '../../../src/core/replica/driver/a
 import type { ReplyCodec } from '../../../src/core/replica/driver/driver-types.ts';
 import type { Machine } from '../../../src/core/replica/driver/machine.ts';
 import { storedBook } from '../../../src/core/replica/members/stored-configs.ts';
-import { FORMATS_PREVIOUS } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN } from '../../../src/core/wire/message.ts';
 import type { Dice } from '../../support/dice.ts';
 
 export interface Subject<M extends Machine = Machine> {
@@ -105,7 +105,7 @@ export class Copy {
     const record = () => ({ address: `host-${dice.between(1, 9)}:1`, birth: dice.between(1, 9) });
     const data = encodeAddressBook({
       cluster: 7,
-      formats: FORMATS_PREVIOUS + 1,
+      formats: FORMATS_MIN + 1,
       members: new Map(NODES.map(id => [id, record()])),
       wishes: new Map(dice.some([4, 5]).map(id => [id, { ...record(), votes: dice.chance(0.5) }])),
       guests: new Map(dice.some([6, 7]).map(id => [id, record()])),

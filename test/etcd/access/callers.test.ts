@@ -29,7 +29,6 @@ const { invalidAuthToken, authOldRevision, permissionDenied, userEmpty } = etcdE
 class Member {
   /** A JWT also expires by the real clock. */
   wall = Date.UTC(2200, 0);
-  supportsAccessControl = true;
   readonly membership = { cluster: 5, committedVersion: () => this.committed };
   committed: { cluster: number; origin: object | null; predecessors?: object } = {
     cluster: 5,
@@ -54,7 +53,6 @@ class Member {
         ...config,
       },
       membership: this.membership,
-      supportsAccessControl: () => this.supportsAccessControl,
     } as unknown as CallersParts);
   }
 
@@ -325,32 +323,22 @@ describe('A caller', () => {
     expect(callers.rightsOf(call)?.user).toBe('app');
   });
 
-  test.each([
-    [false, false],
-    [false, true],
-    [true, false],
-    [true, true],
-  ])(
-    'without authentication (audited: %s) has a header only if all members read it (%s)',
-    (isAudited, isSupported) => {
+  test.each([false, true])(
+    'without authentication has a header only if it is audited (%s)',
+    isAudited => {
       const recordCall = vi.fn();
       const member = new Member(
         new GatedStore(isAudited ? ({ recordCall } as unknown as AuditLog) : null),
       );
       const { callers } = member;
-      member.supportsAccessControl = isSupported;
       const call = callOf();
       const commands = [
         callers.command(call, CommandTag.PUT, REQUEST),
         callers.undoCommand(call, CommandTag.PUT, REQUEST),
         callers.ownCommand(CommandTag.PUT, REQUEST),
       ];
-      const ofCall = isAudited && isSupported ? false : undefined;
-      expect(commands.map(one => callerOf(one)?.isMember)).toEqual([
-        ofCall,
-        ofCall,
-        isSupported || undefined,
-      ]);
+      const ofCall = isAudited ? false : undefined;
+      expect(commands.map(one => callerOf(one)?.isMember)).toEqual([ofCall, ofCall, true]);
       for (const one of commands) expect(one.subarray(-put('k').length)).toEqual(put('k'));
       callers.audit(call, 'snapshot', { bytes: 3 });
       const line = [{ address: 'client:1' }, { op: 'snapshot', revision: 1, bytes: 3 }];

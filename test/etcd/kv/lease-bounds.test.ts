@@ -25,7 +25,7 @@ class Server {
   readonly lives = new Map<bigint, { renewedAt: number; endedAt: number }>();
 
   /** @param delayMs The time that the leader's next proposal takes. */
-  constructor(delayMs: () => number, endsPromptly: boolean) {
+  constructor(delayMs: () => number) {
     const { clock, kv } = this;
     const propose = (command: Uint8Array, sink: { applied(): void }) =>
       void clock.after(delayMs(), () => {
@@ -38,7 +38,6 @@ class Server {
       kv,
       driver: { isLeader: true, propose },
       now: () => clock.now(),
-      endsPromptly: () => endsPromptly,
     });
     const tick = () => {
       time.tick();
@@ -77,25 +76,17 @@ test.each(seedsIn(seedRange({ ci: '1-6', proof: '1-500' })))(
   'no lease ends early while some steps of its clock are slow, seed %i',
   async seed => {
     const dice = new Dice(seed);
-    const server = new Server(
-      () => (dice.chance(0.05) ? dice.between(100, 1200) : 1),
-      seed % 3 > 0,
-    );
+    const server = new Server(() => (dice.chance(0.05) ? dice.between(100, 1200) : 1));
     expect(Math.min(...(await lifetimes(server, dice)))).toBeGreaterThanOrEqual(2000);
   },
 );
 
-test.each([
-  [true, 250],
-  [false, 1000],
-])(
-  'with quick steps (prompt expiry: %s), a lease ends within a tick of %i ms after its TTL',
-  async (endsPromptly, graceMs) => {
-    const all = await lifetimes(new Server(() => 1, endsPromptly), new Dice(1));
-    expect(Math.min(...all)).toBeGreaterThanOrEqual(2000 + graceMs - TICK_MS);
-    expect(Math.max(...all)).toBeLessThanOrEqual(2000 + graceMs + TICK_MS);
-  },
-);
+test('with quick steps, a lease ends within a tick of 250 ms after its TTL', async () => {
+  const graceMs = 250;
+  const all = await lifetimes(new Server(() => 1), new Dice(1));
+  expect(Math.min(...all)).toBeGreaterThanOrEqual(2000 + graceMs - TICK_MS);
+  expect(Math.max(...all)).toBeLessThanOrEqual(2000 + graceMs + TICK_MS);
+});
 
 const DELAYS = [
   [0, 0],
@@ -111,7 +102,7 @@ test.each(
 )(
   'a client whose requests take %i ms and answers %i ms, and that is cut off after %i, gives up in time',
   async (requestMs, answerMs, calls) => {
-    const server = new Server(() => 1, true);
+    const server = new Server(() => 1);
     const { clock } = server;
     let left = calls;
     const call = async <T>(atServer: () => T): Promise<T> => {

@@ -29,10 +29,10 @@ class Leader {
   ledMs = 0;
   readonly #time: LeaseTime;
 
-  constructor(endsPromptly: boolean) {
+  constructor() {
     const { kv } = this;
     const now = () => this.now;
-    this.#time = new LeaseTime({ kv, driver: this, now, endsPromptly: () => endsPromptly });
+    this.#time = new LeaseTime({ kv, driver: this, now });
   }
 
   propose(command: Uint8Array, sink: { applied(): void; failed(): void }): void {
@@ -82,7 +82,7 @@ test.each(seedsIn(seedRange({ ci: '1-4', proof: '1-300' })))(
   'each lease ends, none early, with few proposals in flight and none in the end, seed %i',
   seed => {
     const dice = new Dice(seed);
-    const leader = new Leader(seed % 2 === 0);
+    const leader = new Leader();
     let id = 0n;
     for (let step = 0; step < 150; step++) {
       if (step % 50 === 0 || dice.chance(0.2))

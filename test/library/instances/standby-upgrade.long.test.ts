@@ -1,7 +1,7 @@
 // The end of an upgrade beside standbys, in virtual time. Real releases meet in test/compat/released.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { FORMATS_PREVIOUS, WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { Mailboxes } from '../../../src/library/instances/standby/mailboxes.ts';
 import { JournaledService } from './leased-service.ts';
 
@@ -37,7 +37,7 @@ test.each([
   expect(await service.done(standby.propose(1))).toBe(2);
   await service.done(standby.kill());
   await service.clock.advance(25_000);
-  expect(holder.clusterFormat).toBe(FORMATS_PREVIOUS);
+  expect(holder.clusterFormat).toBe(FORMATS_MIN);
   await service.clock.advance(10_000);
   expect(holder.clusterFormat).toBe(WIRE_VERSION);
 });
@@ -56,5 +56,5 @@ test('a standby does not count as silent while the leader cannot read its calls'
   await service.clock.advance(60_000);
   take.mockRestore();
   await service.clock.advance(10_000);
-  expect(holder.clusterFormat).toBe(FORMATS_PREVIOUS);
+  expect(holder.clusterFormat).toBe(FORMATS_MIN);
 });

@@ -1,11 +1,9 @@
 // An application that changes or has a bug, on nodes with disks in virtual time.
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Membership } from '../../../src/core/replica/members/membership.ts';
 import { droppedMachine, noMachine } from '../../../src/library/node/interfaces/no-machine.ts';
 import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
 import type { KontikiNode } from '../../../src/library/node/runtime/node.ts';
-import { TypeAnnouncer } from '../../../src/library/node/versions/type-announcer.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
 import { bootstrapInFormat } from '../../support/older-format.ts';
 
@@ -485,19 +483,6 @@ describe.each([5, 10_000])('with a snapshot every %d entries, a rolling update',
     const size = await c.run(c.at(3).map('settings').get('size'));
     expect([await c.problems(), size]).toEqual([[], 12]);
   });
-});
-
-test('a first state machine waits for members of 0.8, which do not announce that they have none', async () => {
-  const spies = [
-    vi.spyOn(Membership.prototype, 'formatReadBy').mockReturnValue(9),
-    vi.spyOn(TypeAnnouncer.prototype, 'tick').mockImplementation(TypeAnnouncer.prototype.check),
-  ];
-  for (const spy of spies) onTestFinished(() => spy.mockRestore());
-  bootstrapInFormat(9);
-  const c = await (await start({ finishUpgrade: false }, { machine: noMachine })).deploy({}, 1);
-  await expect(c.send(1, 'loud')).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
-  await (await c.deploy({}, 2, 3)).send(1, 'loud');
-  expect([await c.problems(), await c.totals()]).toEqual([[], [1, 1, 1]]);
 });
 
 test('a node that was not given the state machine holds up no command', async () => {

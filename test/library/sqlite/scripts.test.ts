@@ -3,7 +3,6 @@
 import { readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { HAS_SQLITE } from './bank.ts';
 import { fileCluster, memoryCluster } from './database.ts';
 
@@ -28,22 +27,18 @@ describe.runIf(HAS_SQLITE)('a script', () => {
     expect(await notes()).toEqual([1]);
   });
 
-  test.each([true, false])(
-    'may write by a column named rollback once the upgrade is finished (%s)',
-    async finishUpgrade => {
-      if (!finishUpgrade) bootstrapInFormat(9);
-      const db = (await fileCluster({ finishUpgrade }, [1])).db(1);
-      await db.exec('CREATE TABLE deploys AS SELECT 0 AS failed, 1 AS rollback');
-      expect(await db.all('SELECT * FROM deploys WHERE failed OR rollback')).toHaveLength(1);
-      const outcome = await db
-        .run('DELETE FROM deploys WHERE failed OR rollback')
-        .then(() => 'deleted', String);
-      expect(outcome).toContain(finishUpgrade ? 'deleted' : 'use ABORT');
-      await expect(db.run('UPDATE OR/**/ROLLBACK deploys SET failed = 1')).rejects.toThrow(
-        'use ABORT',
-      );
-    },
-  );
+  test('may write by a column named rollback', async () => {
+    const db = (await fileCluster({}, [1])).db(1);
+    await db.exec('CREATE TABLE deploys AS SELECT 0 AS failed, 1 AS rollback');
+    expect(await db.all('SELECT * FROM deploys WHERE failed OR rollback')).toHaveLength(1);
+    const outcome = await db
+      .run('DELETE FROM deploys WHERE failed OR rollback')
+      .then(() => 'deleted', String);
+    expect(outcome).toBe('deleted');
+    await expect(db.run('UPDATE OR/**/ROLLBACK deploys SET failed = 1')).rejects.toThrow(
+      'use ABORT',
+    );
+  });
 
   test('may have its own transactions, and stays atomic', async () => {
     const { db, notes } = await open();

@@ -9,7 +9,6 @@ import {
 } from '../../../src/library/sqlite/index.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { testCluster } from '../../../src/verify/testing/index.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { until } from '../../support/process-wait.ts';
 import { bank, HAS_SQLITE } from './bank.ts';
 import {
@@ -517,12 +516,6 @@ describe.runIf(HAS_SQLITE)('a node of sqliteDatabase()', { timeout: 180_000 }, (
     await other.stop();
     other.machine = () => sqliteDatabase();
     await expect(other.start(1)).rejects.toThrow('export the database and import it');
-  });
-
-  test('runs no transaction in the format of the previous release', async () => {
-    bootstrapInFormat(7);
-    const cluster = await fileCluster({ finishUpgrade: false }, [1]);
-    await expect(cluster.db(1).exec(ACCOUNTS)).rejects.toThrow('needs cluster format 8');
   });
 
   test('ends an endless report at its timeout, and goes on meanwhile', async () => {

@@ -104,7 +104,7 @@ export class LoneWriter {
   readonly table = new TransactionTable(
     this.engine,
     this.names as never,
-    { keys: this.keys, supports: () => false } as never,
+    { keys: this.keys, format: 0 } as never,
     {} as never,
   );
   readonly writer: Writer<ListDraft>;

@@ -2,14 +2,12 @@
 
 import { expect, test } from 'vitest';
 import { jsonCodec } from '../../../src/core/base/json-codec.ts';
-import { supports } from '../../../src/core/members/features.ts';
 import { TransactionTable } from '../../../src/library/node/tables/transaction-table.ts';
 
 function setUp(format: number) {
   const tables = {
     format,
     lastWriteIndex: 0,
-    supports: (feature: 'driverNumbers') => supports(tables.format, feature),
   };
   const engine = { repeat() {} };
   const table = new TransactionTable(

@@ -108,7 +108,7 @@ test.each([
   const [until, now] = [10_000_000, 10_000_000 - backMs];
   const schedule = scheduleOf('run-once', until, []);
   expect(isBehind(schedule, Infinity, now)).toBe(restarts);
-  expect(dueCommand(schedule, { name: 'job', term: 1, now }, null, true).until).toBe(
+  expect(dueCommand(schedule, { name: 'job', term: 1, now }, null).until).toBe(
     restarts ? now : until,
   );
 });

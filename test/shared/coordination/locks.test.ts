@@ -19,40 +19,28 @@ const codeOf = (call: Promise<unknown>) =>
     error => error.code as string,
   );
 
-test.each([
-  ['renewMany', []],
-  ['renew', ['batchedRenewals']],
-] as const)(
-  'a lock is kept by %s three times in its TTL, until its release',
-  async (verb, lacks) => {
-    const { cluster, clock, node } = start();
-    for (const feature of lacks) cluster.lacks.add(feature);
-    const lock = await cluster.now(node.locks.lock('a', { ttlMs }));
-    await clock.advance(3500);
-    expect([lock.name, lock.token, lock.signal.aborted, isHeld(lock)]).toEqual([
-      'a',
-      1,
-      false,
-      true,
-    ]);
-    await cluster.now(Promise.all([lock.release(), lock[Symbol.asyncDispose]()]));
-    await clock.advance(5000);
-    expect(node.proposed).toEqual([
-      '0 claim',
-      `1000 ${verb}`,
-      `2000 ${verb}`,
-      `3000 ${verb}`,
-      '3500 release',
-    ]);
-    expect(() => lock.check()).toThrow('was released');
-    expect(lock.signal.aborted).toBe(false);
-    // The clock ticks only while there are locks.
-    expect(cluster.history('pass')).toEqual(
-      Array.from({ length: 17 }, (_, i) => `${200 * (i + 1)} 1 pass`),
-    );
-    expect(cluster.tables.locks.clock).toBe(3400);
-  },
-);
+test('a lock is renewed three times in its TTL, until its release', async () => {
+  const { cluster, clock, node } = start();
+  const lock = await cluster.now(node.locks.lock('a', { ttlMs }));
+  await clock.advance(3500);
+  expect([lock.name, lock.token, lock.signal.aborted, isHeld(lock)]).toEqual(['a', 1, false, true]);
+  await cluster.now(Promise.all([lock.release(), lock[Symbol.asyncDispose]()]));
+  await clock.advance(5000);
+  expect(node.proposed).toEqual([
+    '0 claim',
+    '1000 renewMany',
+    '2000 renewMany',
+    '3000 renewMany',
+    '3500 release',
+  ]);
+  expect(() => lock.check()).toThrow('was released');
+  expect(lock.signal.aborted).toBe(false);
+  // The clock ticks only while there are locks.
+  expect(cluster.history('pass')).toEqual(
+    Array.from({ length: 17 }, (_, i) => `${200 * (i + 1)} 1 pass`),
+  );
+  expect(cluster.tables.locks.clock).toBe(3400);
+});
 
 test('a slow answer brings the next renewal forward', async () => {
   const { clock, node } = start();
@@ -174,9 +162,8 @@ test('waiters are listed and counted, get the lock in turn, and leave the queue 
   expect(node.locks.requestCount).toBe(5);
 });
 
-test("the list is sorted, has the users' names, and has no hosts or ages in an older format", async () => {
+test("the list is sorted, and has the users' names", async () => {
   const { cluster, leader, node } = start();
-  cluster.lacks.add('jobRuns');
   for (const name of ['c', userLockName('elections/x'), 'schedules/job', 'a'])
     await cluster.now(node.locks.lock(name));
   const first = await cluster.now(leader.locks.lock('b'));
@@ -191,7 +178,7 @@ test("the list is sorted, has the users' names, and has no hosts or ages in an o
     'election d',
     'lock elections/x',
   ]);
-  for (const { holder } of list) expect(holder).toMatchObject({ node: 2, host: null, ageMs: null });
+  for (const { holder } of list) expect(holder).toMatchObject({ node: 2, host: 'pod-2' });
   expect(node.locks.counts).toMatchObject({ locksHeld: 5, locksAcquired: 5 });
 });
 

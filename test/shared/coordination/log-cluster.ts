@@ -2,7 +2,6 @@
 // node's requests and answers, and a proposal takes no other time.
 
 import { KontikiError } from '../../../src/core/base/errors.ts';
-import type { Supports } from '../../../src/shared/coordination/features.ts';
 import type { CoordinationCommand, Propose } from '../../../src/shared/coordination/host.ts';
 import { LOCKS, LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
 import { Locks } from '../../../src/shared/coordination/locks/log-locks.ts';
@@ -14,7 +13,6 @@ import { systemCalendar } from '../../../src/shared/coordination/system-calendar
 import { stormClock } from '../../support/storm-seeds.ts';
 import { seededRandom } from '../../support/virtual-clock.ts';
 
-export type Feature = Parameters<Supports>[0];
 type NodeOptions = Partial<
   ConstructorParameters<typeof Schedules>[0] & ConstructorParameters<typeof Locks>[0]
 >;
@@ -47,8 +45,8 @@ export class LogCluster {
   /** The tables after the last entry, which no node may know yet. */
   readonly tables = new Tables();
   readonly nodes: LogNode[] = [];
-  /** The features that the cluster's format lacks. */
-  readonly lacks = new Set<Feature>();
+  /** The nodes take no lock for free, so a run takes each step in an entry of its own, as when it has to wait. */
+  isStepwise = false;
   /** Each line of each node's log. */
   readonly lines: string[] = [];
   term = 1;
@@ -124,7 +122,7 @@ export class LogNode {
   constructor(cluster: LogCluster, id: number, options: NodeOptions) {
     this.#cluster = cluster;
     this.id = id;
-    const { clock, lacks, lines } = cluster;
+    const { clock, lines } = cluster;
     const log = (_: string, text: string) => void lines.push(`${clock.now()} ${id} ${text}`);
     const parts = {
       id,
@@ -132,14 +130,15 @@ export class LogNode {
       clock,
       random: seededRandom(cluster.nodes.length + 1),
       propose: this.#propose,
-      supports: (feature: Feature) => !lacks.has(feature),
       log,
       warn: (text: string) => log('warn', text),
       failed: (text: string) => log('error', text),
       ...options,
     };
-    const host = () => (lacks.has('jobRuns') ? undefined : parts.name);
+    const host = () => parts.name;
     this.locks = new Locks({ host, ...parts, table: this.tables.locks });
+    const isFree = this.locks.isFree.bind(this.locks);
+    this.locks.isFree = (...given) => !cluster.isStepwise && isFree(...given);
     this.schedules = new Schedules({
       scheduledRunsMax: null,
       createCalendar: systemCalendar,

@@ -79,29 +79,22 @@ test("a leader that can't parse a schedule says so once, and still announces the
   ]);
 });
 
-test.each([
-  [[], [32, 28]],
-  [['combinedRunCommands'], Array<number>(60).fill(1)],
-] as const)(
-  'sixty due times, in a format without %j, take entries of these sizes',
-  async (lacks, sizes) => {
-    const { cluster, leader } = start();
-    for (const feature of lacks) cluster.lacks.add(feature);
-    await cluster.now(
-      Promise.all(
-        Array.from({ length: 60 }, (_, i) =>
-          leader.control.upsert(`${99 - i}`, { handler: 'x', at: 1000 }),
-        ),
+test('sixty due times take two entries', async () => {
+  const { cluster, leader } = start();
+  await cluster.now(
+    Promise.all(
+      Array.from({ length: 60 }, (_, i) =>
+        leader.control.upsert(`${99 - i}`, { handler: 'x', at: 1000 }),
       ),
-    );
-    await cluster.advanceTo(2000);
-    const entries = cluster.entries
-      .slice(60)
-      .map(({ command: { order } }) => (order.do === 'dueMany' ? order.commands : [order]));
-    expect(entries.map(({ length }) => length)).toEqual(sizes);
-    expect(entries[0]![0]).toMatchObject({ name: '99', until: 1000 });
-  },
-);
+    ),
+  );
+  await cluster.advanceTo(2000);
+  const entries = cluster.entries
+    .slice(60)
+    .map(({ command: { order } }) => (order.do === 'dueMany' ? order.commands : [order]));
+  expect(entries.map(({ length }) => length)).toEqual([32, 28]);
+  expect(entries[0]![0]).toMatchObject({ name: '99', until: 1000 });
+});
 
 test('an idle leader reads no schedule, and one that has ended starts no timer', async () => {
   const { cluster, clock, leader, node } = start();
@@ -146,13 +139,13 @@ test.each([
 });
 
 test.each([
-  [[], ['5300 finish', '8350 end', '11400 end']],
-  [['combinedRunCommands'], ['5300 end', '8350 end', '11400 end']],
+  [false, ['5300 finish', '8350 end', '11400 end']],
+  [true, ['5300 end', '8350 end', '11400 end']],
 ] as const)(
-  'the end of a run that gets no answer, without %j, is repeated after each TTL',
-  async (lacks, proposed) => {
+  'the end of a run that gets no answer (stepwise: %s) is repeated after each TTL',
+  async (isStepwise, proposed) => {
     const { cluster, clock, node } = start();
-    for (const feature of lacks) cluster.lacks.add(feature);
+    cluster.isStepwise = isStepwise;
     node.schedules.add('job', ONCE, () => pause(clock, 300));
     await cluster.advanceTo(5100);
     node.setConnected(false);
@@ -162,13 +155,13 @@ test.each([
 );
 
 test.each([
-  ['take', 'untake', [], [5000, 8050, 11_100]],
-  ['begin', 'unbegun', ['combinedRunCommands'], [5000, 8050, 11_100]],
+  ['take', 'untake', false, [5000, 8050, 11_100]],
+  ['begin', 'unbegun', true, [5000, 8050, 11_100]],
 ] as const)(
   'a late %s is followed by %s until that is answered',
-  async (verb, undo, lacks, times) => {
+  async (verb, undo, isStepwise, times) => {
     const { cluster, clock, node } = start();
-    for (const feature of lacks) cluster.lacks.add(feature);
+    cluster.isStepwise = isStepwise;
     node.schedules.add('job', ONCE, hang);
     cluster.appended = ({ command }) => {
       if (command.order.do !== verb) return;

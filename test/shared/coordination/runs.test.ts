@@ -7,17 +7,11 @@ import type {
   ScheduledRun,
   ScheduleOptions,
 } from '../../../src/shared/coordination/schedules/definition.ts';
-import { type Feature, LogCluster, type LogNode } from './log-cluster.ts';
+import { LogCluster, type LogNode } from './log-cluster.ts';
 
 /** Due at 5 s, and then not for an hour. */
 const ONCE = { cron: '5 0 * * * *', ttlMs: 3000 };
 const KEY = 'job@1970-01-01T00:00:05.000Z';
-const OLD_FORMAT: Feature[] = [
-  'jobRuns',
-  'extendedSchedules',
-  'combinedRunCommands',
-  'lateRunEnds',
-];
 const STEPS = ['take', 'finish', 'untake', 'claim', 'begin', 'end', 'unbegun', 'release'];
 
 type Work = (run: ScheduledRun) => unknown;
@@ -26,9 +20,9 @@ const untilAborted: Work = ({ signal }) =>
   new Promise<void>(resolve => signal.addEventListener('abort', () => resolve()));
 
 /** The leader has no functions. */
-function start(lacks: readonly Feature[] = [], options: Parameters<LogCluster['add']>[0] = {}) {
+function start(isStepwise = false, options: Parameters<LogCluster['add']>[0] = {}) {
   const cluster = new LogCluster();
-  for (const feature of lacks) cluster.lacks.add(feature);
+  cluster.isStepwise = isStepwise;
   const [leader, a, b] = [cluster.add(), cluster.add(options), cluster.add(options)];
   /** Each start as `time node due attempt`. */
   const runs: string[] = [];
@@ -51,56 +45,46 @@ function start(lacks: readonly Feature[] = [], options: Parameters<LogCluster['a
 
 describe('A run', () => {
   test.each([
-    [[], ['5000 2 take', '5300 2 finish']],
-    [['combinedRunCommands'], ['5000 2 claim', '5000 2 begin', '5300 2 end', '5300 2 release']],
-    [OLD_FORMAT, ['5000 2 claim', '5000 2 begin', '5300 2 end', '5300 2 release']],
-  ] as [Feature[], string[]][])(
-    'in a format without %j takes the entries %j',
-    async (lacks, entries) => {
-      const events: object[] = [];
-      const observer = {
-        started: (run: object) => void events.push(run),
-        ended: (run: object) => void events.push(run),
-      };
-      const { cluster, a, schedule, info, taking } = start(lacks, { observer });
-      const isOld = lacks.includes('jobRuns');
-      schedule(a, {}, taking(300));
-      await cluster.advanceTo(5100);
-      const run = { key: KEY, due: new Date(5000), attempt: 1 };
-      const startedAt = new Date(5000);
-      expect(await info()).toEqual({
-        ...{
-          name: 'job',
-          cron: ONCE.cron,
-          timeZone: 'UTC',
-          missed: 'run-once',
-          crashed: 'run-again',
-        },
-        ...{ isPaused: false, next: new Date(3_605_000), waiting: 0, retry: null, last: null },
-        running: {
-          ...run,
-          node: 2,
-          host: isOld ? null : 'pod-2',
-          startedAt: isOld ? null : startedAt,
-        },
-        nodes: isOld ? null : [{ id: 2, host: 'pod-2', cron: ONCE.cron, timeZone: 'UTC' }],
-      });
-      await cluster.advanceTo(70_000);
-      expect(cluster.history()).toEqual([
-        isOld ? '0 2 define' : '0 2 register',
-        '20 1 due',
-        '5000 1 due',
-        ...entries,
-      ]);
-      expect(await info()).toMatchObject({
-        running: null,
-        last: { due: run.due, node: 2, end: 'done' },
-      });
-      const started = { name: 'job', ...run, startedAt };
-      expect(events).toEqual([started, { ...started, outcome: 'done', durationMs: 300 }]);
-      expect(cluster.lines).toEqual([]);
-    },
-  );
+    [false, ['5000 2 take', '5300 2 finish']],
+    [true, ['5000 2 claim', '5000 2 begin', '5300 2 end', '5300 2 release']],
+  ])('(stepwise: %s) takes the entries %j', async (isStepwise, entries) => {
+    const events: object[] = [];
+    const observer = {
+      started: (run: object) => void events.push(run),
+      ended: (run: object) => void events.push(run),
+    };
+    const { cluster, a, schedule, info, taking } = start(isStepwise, { observer });
+    schedule(a, {}, taking(300));
+    await cluster.advanceTo(5100);
+    const run = { key: KEY, due: new Date(5000), attempt: 1 };
+    const startedAt = new Date(5000);
+    expect(await info()).toEqual({
+      ...{
+        name: 'job',
+        cron: ONCE.cron,
+        timeZone: 'UTC',
+        missed: 'run-once',
+        crashed: 'run-again',
+      },
+      ...{ isPaused: false, next: new Date(3_605_000), waiting: 0, retry: null, last: null },
+      running: {
+        ...run,
+        node: 2,
+        host: 'pod-2',
+        startedAt,
+      },
+      nodes: [{ id: 2, host: 'pod-2', cron: ONCE.cron, timeZone: 'UTC' }],
+    });
+    await cluster.advanceTo(70_000);
+    expect(cluster.history()).toEqual(['0 2 register', '20 1 due', '5000 1 due', ...entries]);
+    expect(await info()).toMatchObject({
+      running: null,
+      last: { due: run.due, node: 2, end: 'done' },
+    });
+    const started = { name: 'job', ...run, startedAt };
+    expect(events).toEqual([started, { ...started, outcome: 'done', durationMs: 300 }]);
+    expect(cluster.lines).toEqual([]);
+  });
 
   test.each([
     ['run-again', 3000, ['5000 2 5000 1', '8600 3 5000 2'], ['crashed', 'done']],
@@ -173,10 +157,10 @@ describe('A run', () => {
     expect(runs).toHaveLength(count);
   });
 
-  test.each([[[]], [['combinedRunCommands']]] as [Feature[]][])(
-    'that is granted too late to start is given back, and does not count as a crash (without %j)',
-    async lacks => {
-      const { cluster, a, runs, schedule, outcomes } = start(lacks);
+  test.each([false, true])(
+    'that is granted too late to start is given back, and does not count as a crash (stepwise: %s)',
+    async isStepwise => {
+      const { cluster, a, runs, schedule, outcomes } = start(isStepwise);
       schedule(a, { crashed: 'skip' });
       cluster.appended = ({ command: { order } }) => {
         if (!['take', 'begin'].includes(order.do)) return;
@@ -185,34 +169,26 @@ describe('A run', () => {
       };
       await cluster.advanceTo(10_000);
       expect(cluster.history('untake', 'unbegun')).toEqual([
-        lacks.length > 0 ? '5000 2 unbegun' : '5000 2 untake',
+        isStepwise ? '5000 2 unbegun' : '5000 2 untake',
       ]);
       expect([runs, await outcomes()]).toEqual([
-        [`${lacks.length > 0 ? 5500 : 5000} 2 5000 1`],
+        [`${isStepwise ? 5500 : 5000} 2 5000 1`],
         ['done'],
       ]);
     },
   );
 
-  test.each([
-    [[], ['done'], 1],
-    [['lateRunEnds'], ['crashed', 'done'], 2],
-  ] as [Feature[], string[], number][])(
-    'that ends during an outage, in a format without %j, has the outcomes %j',
-    async (lacks, ends, count) => {
-      const { cluster, a, runs, schedule, outcomes, taking } = start(lacks);
-      schedule(a, {}, taking(300));
-      await cluster.advanceTo(5100);
-      a.setConnected(false);
-      await cluster.advanceTo(20_000);
-      a.setConnected(true);
-      await cluster.advanceTo(40_000);
-      expect([runs.length, await outcomes()]).toEqual([count, ends]);
-      expect(cluster.lines).toEqual(
-        count === 1 ? [] : [expect.stringContaining('(done) after its lock had expired')],
-      );
-    },
-  );
+  test('that ends during an outage is recorded afterwards', async () => {
+    const { cluster, a, runs, schedule, outcomes, taking } = start();
+    schedule(a, {}, taking(300));
+    await cluster.advanceTo(5100);
+    a.setConnected(false);
+    await cluster.advanceTo(20_000);
+    a.setConnected(true);
+    await cluster.advanceTo(40_000);
+    expect([runs.length, await outcomes()]).toEqual([1, ['done']]);
+    expect(cluster.lines).toEqual([]);
+  });
 
   test.each<[string, Work, string[]]>([
     ['never looks at its lock', () => {}, ['done']],
@@ -235,7 +211,7 @@ describe('A run', () => {
 
   test('waits until its start is saved', async () => {
     const saved: unknown[] = [];
-    const { cluster, a, runs, schedule } = start([], {
+    const { cluster, a, runs, schedule } = start(false, {
       saveStart: (...args) => pause(cluster.clock, 100 * saved.push(args)),
     });
     schedule(a, { crashed: 'skip' });
@@ -249,7 +225,7 @@ describe('A run', () => {
   });
 
   test('waits for a free slot, in the order of arrival', async () => {
-    const { cluster, a, runs, schedule, taking } = start([], { scheduledRunsMax: 2 });
+    const { cluster, a, runs, schedule, taking } = start(false, { scheduledRunsMax: 2 });
     for (const name of 'vwxyz') schedule(a, {}, taking(300), name);
     await cluster.advanceTo(7000);
     expect(runs.map(one => Number.parseInt(one, 10))).toEqual([5000, 5000, 5300, 5300, 5600]);
@@ -295,16 +271,12 @@ describe('A run that fails', () => {
     ]);
   });
 
-  test('is not retried in an older format, and an onError that throws is logged', async () => {
-    const { cluster, a, runs, schedule } = start(OLD_FORMAT);
-    schedule(a, { retries: 1, onError: () => Promise.reject('no pager') }, () =>
-      Promise.reject('no luck'),
-    );
+  test('is not retried by default, and an onError that throws is logged', async () => {
+    const { cluster, a, runs, schedule } = start();
+    schedule(a, { onError: () => Promise.reject('no pager') }, () => Promise.reject('no luck'));
     await cluster.advanceTo(9000);
     expect(runs).toHaveLength(1);
-    expect(cluster.lines.join()).toMatch(
-      /is not retried.*threw: no pager. The run had failed with: no luck/,
-    );
+    expect(cluster.lines.join()).toMatch(/threw: no pager. The run had failed with: no luck/);
     expect(a.schedules.problems.all()).toMatchObject([{ detail: 'no luck' }]);
   });
 
@@ -431,13 +403,6 @@ describe('An operator', () => {
         await expect(cluster.now<unknown>(leader.control[call](name))).rejects.toThrow(
           'there is no schedule',
         );
-      cluster.lacks.add('jobRuns');
-      const code = ['history', 'runNow', 'cancel'].includes(call)
-        ? 'VERSION_AHEAD'
-        : 'INVALID_OPTION';
-      await expect(cluster.now<unknown>(leader.control[call]('job'))).rejects.toMatchObject({
-        code,
-      });
     },
   );
 });
@@ -451,7 +416,7 @@ describe('A node', () => {
   ])(
     'with a drainMs of %s and a run of %i ms has closed at %i',
     async (drainMs, workMs, closedAt, ends, warnings) => {
-      const { cluster, a, b, schedule, outcomes, info, taking } = start([], { drainMs });
+      const { cluster, a, b, schedule, outcomes, info, taking } = start(false, { drainMs });
       schedule(a, {}, run => Promise.race([untilAborted(run), taking(workMs)()]));
       schedule(b);
       await cluster.advanceTo(5100);
@@ -470,7 +435,7 @@ describe('A node', () => {
   ])(
     'that drains with a drainMs of %s is done at %i, and takes no more runs',
     async (drainMs, drainedAt) => {
-      const { cluster, a, runs, schedule, taking } = start([], { drainMs });
+      const { cluster, a, runs, schedule, taking } = start(false, { drainMs });
       schedule(a, { cron: '*/5 * * * * *' }, taking(3000));
       await cluster.advanceTo(5100);
       const drained = a.schedules.drain().then(() => cluster.clock.now());
@@ -485,7 +450,7 @@ describe('A node', () => {
   ])(
     'with a drainMs of %s stops a function that ignores its signal at %i, and registers it again after its end',
     async (drainMs, stoppedAt) => {
-      const { cluster, a, schedule, taking } = start([], { drainMs });
+      const { cluster, a, schedule, taking } = start(false, { drainMs });
       const handle = schedule(a, {}, taking(3000));
       expect(() => schedule(a)).toThrow('already registered');
       await cluster.advanceTo(5100);
@@ -551,23 +516,6 @@ describe('A node', () => {
       '510 unregister',
       '1010 unregister',
     ]);
-  });
-
-  test('registers its functions within a second of the upgrade, and an interval waits for it', async () => {
-    const { cluster, a, schedule } = start(OLD_FORMAT);
-    schedule(a);
-    a.schedules.add('interval', { everyMs: 60_000 }, () => {});
-    a.control.handle('mail', () => {});
-    await cluster.advanceTo(2200);
-    cluster.lacks.clear();
-    await cluster.advanceTo(4000);
-    expect(a.proposed.sort()).toEqual([
-      '0 define',
-      '2500 handle',
-      '2500 register',
-      '3000 register',
-    ]);
-    expect(cluster.lines).toEqual([expect.stringContaining('everyMs needs cluster format 6')]);
   });
 
   test('with the newest definition rules until it has missed four roll calls, and again when it returns', async () => {

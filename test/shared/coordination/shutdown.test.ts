@@ -38,7 +38,7 @@ test.each(seedsIn(seedRange({ ci: '1-40', proof: '1-1000' })))(
     const dice = new Dice(seed);
     const cluster = new LogCluster();
     const { clock } = cluster;
-    if (dice.chance(0.4)) cluster.lacks.add('combinedRunCommands');
+    cluster.isStepwise = dice.chance(0.4);
     const leader = cluster.add();
     const faults: string[] = [];
     const running = new Set<string>();

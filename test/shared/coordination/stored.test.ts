@@ -172,8 +172,6 @@ test('stored and registered schedules do not share a name, and need the format',
   await cluster.advanceTo(100);
   await expect(upsert('y', { at: 9000 })).rejects.toThrow('that schedule() has registered');
   expect(cluster.lines).toEqual([expect.stringContaining('upsert() has stored a schedule')]);
-  cluster.lacks.add('extendedSchedules');
-  await expect(upsert('z', { at: 9000 })).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
 });
 
 test('a search counts by state, and pages in the order of names', async () => {

@@ -32,7 +32,7 @@ function* steps(seed: number, tables: Tables, count: number) {
 
 function partsOf({ schedules: table }: Tables) {
   const clock = new VirtualClock();
-  const parts = { clock, table, createCalendar: systemCalendar, supports: () => true };
+  const parts = { clock, table, createCalendar: systemCalendar };
   const problems = new JobProblems(parts);
   table.moved = (name, schedule) => problems.tableChanged(name, schedule);
   table.onHandlersChanged = () => problems.handlersChanged();

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { KontikiError } from '../../../src/core/base/errors.ts';
+import { jsonCodec } from '../../../src/core/base/json-codec.ts';
 import { EMPTY_CONFIG, membersAndGuests } from '../../../src/core/members/address-book.ts';
 import { isVoter } from '../../../src/core/raft/quorum.ts';
 import { NO_DATA } from '../../../src/core/raft/types.ts';
@@ -37,6 +38,7 @@ const CARD: InstanceStatus = {
   },
   voterSets: [{ cluster: CLUSTER, halves: [[{ id: 1, birth: 2, address: 'a:1' }]] }],
   state: 'held',
+  reads: 12,
   copy: { index: 0, token: 0 },
 };
 
@@ -73,11 +75,13 @@ const LETTERS: readonly GuestMessage[] = [
   },
 ];
 
-const messageOf = (letter: unknown) => ({
-  ...encodeGuestMessage(CLUSTER, letter as GuestMessage),
-  from: 1,
-  to: 2,
-});
+/** The JSON form, which a message of any shape has. */
+function messageOf(letter: unknown) {
+  const message = encodeGuestMessage(CLUSTER, { kind: 'tooLarge' });
+  const [head, body] = message.proposals;
+  const proposals = [{ ...head!, data: jsonCodec.encode(letter) }, body!];
+  return { ...message, proposals, from: 1, to: 2 };
+}
 
 /** Uses the fields as a receiver does. */
 function receive(letter: GuestMessage): unknown {
@@ -132,7 +136,7 @@ const BINARY_LETTERS: readonly GuestMessage[] = [
 ];
 
 const binaryOf = (letter: GuestMessage) => ({
-  ...encodeGuestMessage(CLUSTER, letter, NO_DATA, true),
+  ...encodeGuestMessage(CLUSTER, letter, NO_DATA),
   from: 1,
   to: 2,
 });

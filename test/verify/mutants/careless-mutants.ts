@@ -66,8 +66,8 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
     'verdict-ends-with-witness',
     'an outvoted state is trusted again when a witness gets a new disk',
     'verdict/verdict.ts',
-    "supports(this.#parts.replica.membership.formats, 'lastingFindings')",
-    'false',
+    '      isLasting: true,\n',
+    '',
   ),
   {
     ...planted(

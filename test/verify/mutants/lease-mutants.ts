@@ -123,17 +123,11 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'reset-blocks-a-bootstrap',
     'lease, rule 5: one dead pod behind a mesh stops the service',
-    ['library/instances/core/peer-table', 'isReset && this.#trustsResets', 'false'],
-    [LEASE, 'only with requireLease'],
-  ),
-  bug(
-    'reset-counts-before-the-upgrade',
-    'lease, rule 5: a cluster that renews nothing is taken for dead',
     [
-      'library/instances/core/local-instance',
-      "isRequired && supports(formats, 'storeLease')",
-      'isRequired',
+      'library/instances/core/peer-table',
+      'isReset && this.#own.lease?.isRequired === true',
+      'false',
     ],
-    [LEASE, 'before the upgrade'],
+    [LEASE, 'only with requireLease'],
   ),
 ];

@@ -184,7 +184,7 @@ export interface DriverOptions {
   /** The node starts no election before becomeEligible(). Default false. */
   readonly awaitsEligibility?: boolean;
   /** While this is true, a voter whose state machine fails keeps running. */
-  readonly mayStall?: () => boolean;
+  readonly mayStall?: boolean;
   readonly limits?: Partial<DriverLimits>;
   readonly replies?: ReplyCodec;
   readonly events?: DriverEvents;

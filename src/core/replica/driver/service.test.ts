@@ -11,7 +11,7 @@ import { UNRESTRICTED } from './service.ts';
 
 async function setup(mayStall = true, voters = VOTERS.voters) {
   const events = { stalled: vi.fn() };
-  const rig = await scriptedDriver({ mayStall: () => mayStall, events });
+  const rig = await scriptedDriver({ mayStall, events });
   const { core, store, driver, say } = rig;
   const report = { ...core.report(), commitIndex: 3, config: { ...VOTERS, voters } };
   core.report = () => report;

@@ -49,7 +49,7 @@ export class Service {
     if (!(error instanceof KontikiError) || !STALL_CODES.has(error.code)) return false;
     const { voters, outgoing } = core.report().config;
     const all = new Set([...voters, ...outgoing]);
-    if (!all.has(options.raft.id) || all.size === 1 || !options.mayStall?.()) return false;
+    if (!all.has(options.raft.id) || all.size === 1 || options.mayStall !== true) return false;
     this.#fault = error;
     step({ kind: 'quarantine', isQuarantined: true });
     options.events?.stalled?.(error, index);

@@ -9,10 +9,6 @@ import type { NodeId } from '../../raft/types.ts';
 
 type NameOf = (id: NodeId) => string;
 
-/** Only a server can have a cluster format that is too old. */
-export const UNUSED =
-  '--auto-members is not in use until the upgrade is finished. Once all members run this release: kontiki upgrade --finish';
-
 /** @param isOutdated The cluster has replaced the list with which this node was started. */
 export function explainUnlisted(
   problem: string,
@@ -47,8 +43,6 @@ export function declaredText(
         'info',
         `removing ${nameOf(notice.node)}, which is unreachable and no longer in ${list}`,
       ];
-    case 'autoMembersUnused':
-      return ['warn', UNUSED];
     default:
       return unreachable(notice);
   }

@@ -74,7 +74,6 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): LogLin
     case 'addingDeclared':
     case 'addingRetired':
     case 'removingUndeclared':
-    case 'autoMembersUnused':
       return declaredText(notice, words);
     case 'clusterLost':
       return ['error', clusterLost(notice.members, words)];

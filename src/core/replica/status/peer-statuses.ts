@@ -33,8 +33,6 @@ export interface StatusParts {
   /** Whether the state machine runs in another thread. */
   readonly hasThread?: boolean;
   report(): NodeReport;
-  /** Whether the peer's release knows status messages. */
-  canAnswer(peer: NodeId): boolean;
 }
 
 const ASK_INTERVAL_MS = 500;
@@ -151,10 +149,7 @@ export class PeerStatuses {
       status: one.status,
       ageMs: Math.round(now - one.at),
     }));
-    const olderPeers = status.links
-      .filter(({ to, state }) => state !== 'down' && !this.#parts.canAnswer(to))
-      .map(({ to }) => to);
-    return [{ status, ageMs: 0, olderPeers }, ...others];
+    return [{ status, ageMs: 0 }, ...others];
   }
 
   stop(): void {
@@ -178,7 +173,7 @@ export class PeerStatuses {
   #share(): void {
     const { id, clock } = this.#parts;
     const known = this.#toSend('none').filter(({ ageMs }) => ageMs < SHARED_MS);
-    const peers = this.#answeringPeers(known[0]!.status);
+    const peers = linkedPeers(known[0]!.status);
     const statuses = peers.length > DIRECT_PEERS_MAX ? summaryOf(known) : known;
     const message = encodeStatusMessage(id, id, { statuses });
     const isIdle = (peer: NodeId) =>
@@ -192,17 +187,12 @@ export class PeerStatuses {
     return this.all(scope).map(({ status, ageMs }) => ({ status, ageMs }));
   }
 
-  #answeringPeers({ links }: MemberStatus): NodeId[] {
-    const { canAnswer } = this.#parts;
-    return links.filter(({ to, state }) => state !== 'down' && canAnswer(to)).map(({ to }) => to);
-  }
-
   #ask(local: MemberStatus, withHeartbeat = false): void {
     const { id, leader } = local;
     const { clock } = this.#parts;
     if (clock.now() - this.#askedAt < ASK_INTERVAL_MS) return;
     this.#askedAt = clock.now();
-    const peers = this.#answeringPeers(local);
+    const peers = linkedPeers(local);
     const asked = peers.length > DIRECT_PEERS_MAX && peers.includes(leader) ? [leader] : peers;
     if (asked.length === 0) return;
     this.#send(
@@ -265,4 +255,8 @@ function linkStatus(link: PeerLink, now: number): LinkStatus {
     return { to, state: 'down', problem: link.problem, roundTripMs: null, ageMs };
   const state = dialProblem === undefined ? 'up' : 'reversed';
   return { to, state, problem: dialProblem ?? null, roundTripMs, ageMs };
+}
+
+function linkedPeers({ links }: MemberStatus): NodeId[] {
+  return links.filter(({ state }) => state !== 'down').map(({ to }) => to);
 }

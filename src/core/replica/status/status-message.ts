@@ -11,9 +11,6 @@ import type {
 import type { ForwardProposals, Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
 
-/** The first format version whose releases know these messages. */
-export const STATUS_VERSION_MIN = 5;
-
 /** `all` also asks for the statuses that the peer has received. */
 export type StatusMessage =
   { readonly ask: 'own' | 'all' } | { readonly statuses: readonly ReceivedStatus[] };
@@ -96,7 +93,7 @@ const isStatus = shape<MemberStatus>({
   statements: value => listOf(isCost)(value ?? []),
 });
 
-const isReceivedStatus = shape<Omit<ReceivedStatus, 'olderPeers'>>({
+const isReceivedStatus = shape<ReceivedStatus>({
   status: isStatus,
   ageMs: isNumber,
 });

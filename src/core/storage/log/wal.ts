@@ -78,7 +78,8 @@ export class Wal {
   /** A write is in flight, so its file must stay open. */
   #writing = false;
   #onIdle: (() => void) | null = null;
-  #rolling: Promise<void> = Promise.resolve();
+  #preparing: Promise<void> = Promise.resolve();
+  #heldUntil: Promise<void> | null = null;
   #failure: StorageError | null = null;
   onFailure: ((error: Error) => void) | null = null;
   stopwatch: Stopwatch | null = null;
@@ -205,7 +206,7 @@ export class Wal {
       }
     } finally {
       this.#closing = true;
-      await this.#rolling;
+      await this.#preparing;
       if (this.#writing) await new Promise<void>(resolve => (this.#onIdle = resolve));
       await this.#segments.close({ trim: this.#failure === null });
     }
@@ -304,14 +305,26 @@ export class Wal {
     }
     const pending = this.#queue.shift()!;
     this.#inFlight = pending;
-    const total = batchBytes(pending.writer.length - BATCH_HEADER_BYTES, this.#options.alignBytes);
-    if (this.#segments.fits(total)) this.#write(pending);
-    else this.#rolling = this.#rollAndWrite(pending);
+    if (this.#heldUntil === null && this.#fits(pending)) this.#write(pending);
+    else this.#preparing = this.#prepareAndWrite(pending);
   }
 
-  async #rollAndWrite(pending: Pending): Promise<void> {
+  /** Delays the next write until `ready` has resolved. A rejection fails that write. */
+  holdUntil(ready: Promise<void>): void {
+    this.#heldUntil = ready;
+  }
+
+  #fits({ writer }: Pending): boolean {
+    const total = batchBytes(writer.length - BATCH_HEADER_BYTES, this.#options.alignBytes);
+    return this.#segments.fits(total);
+  }
+
+  async #prepareAndWrite(pending: Pending): Promise<void> {
+    const ready = this.#heldUntil;
+    this.#heldUntil = null;
     try {
-      await this.#roll(this.#written!);
+      if (ready !== null) await ready;
+      if (!this.#fits(pending)) await this.#roll(this.#written!);
     } catch (error) {
       return this.#fail(asStorageError(error));
     }

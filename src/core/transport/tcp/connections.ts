@@ -50,8 +50,6 @@ export interface DialTarget {
   readonly port: number;
   readonly peer: NodeId;
   readonly purpose: HelloPurpose;
-  /** The dialing node has joined a cluster. */
-  readonly hasCluster?: boolean;
   /** Used instead of looking up `host`, which the peer's certificate must still name. */
   readonly ip?: string | undefined;
 }

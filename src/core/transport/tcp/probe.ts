@@ -7,7 +7,7 @@ import { decodeHello, encodeHello } from '../../wire/handshake.ts';
 import { parseAddress } from '../address.ts';
 import type { Answer } from '../transport.ts';
 import type { Socket, SocketError } from './connections.ts';
-import { HelloReader, hasCluster, hello, isOtherCluster, problemOf } from './handshake.ts';
+import { HelloReader, hasCommonVersion, hello, isOtherCluster, problemOf } from './handshake.ts';
 import type { LinkHost } from './host.ts';
 import { formatProblem, HUNG_UP, socketProblem } from './problems.ts';
 import { scopeProblem } from './scope.ts';
@@ -52,7 +52,7 @@ export function probeRoute(
     queueMicrotask(() => answered({ problem: (error as Error).message }));
     return;
   }
-  const dial = { ...target, ip, peer: NO_NODE, hasCluster: hasCluster(host.self) };
+  const dial = { ...target, ip, peer: NO_NODE };
   const socket = host.sockets.dial({ ...dial, purpose: 'question' }, () => {
     const question = { expected: NO_NODE, purpose: 'question', refusal: null } as const;
     const self = host.self.isClient ? { ...host.self, doorkeeper: null } : host.self;
@@ -106,7 +106,7 @@ function answerOf(host: LinkHost, socket: Socket, bytes: Uint8Array): Answer {
   const unproven = host.keyProblem(socket, theirs, 'dialed') ?? scopeProblem(theirs, host.self);
   if (unproven !== null) return { problem: unproven };
   if (refusal === 'cluster') host.onHello(theirs);
-  if (refusal !== null || introduction === null) {
+  if (refusal !== null || introduction === null || !hasCommonVersion(theirs, host.self)) {
     const problem = problemOf(theirs, host.self, node) ?? 'it does not identify itself';
     return { problem, ...(isOtherCluster(theirs, host.self) && { isOtherCluster: true }) };
   }

@@ -149,19 +149,6 @@ test('no offer is made to a peer that has dialed in time', async () => {
   assert.deepEqual(two.dials, ['messages']);
 });
 
-test('no offer is made to a peer of the previous release', async () => {
-  const two = await start(2, plainSockets, introduction(NAME, 2));
-  const server = await RawServer.listen();
-  opened.push(server);
-  two.transport.setPeers([{ id: 1, address: server.address }]);
-  const end = await server.connection(1);
-  await end.hello();
-  end.send(helloBytes({ nodeId: 1, expected: 2, versionMax: 4 }));
-  await two.until(() => two.said('connected 1') === 1);
-  two.clock.advance(2 * TCP_LIMITS.reverseAfterMs);
-  assert.deepEqual(two.dials, ['messages']);
-});
-
 describe('an offer', () => {
   const offer = (to: { address: string }, own: Introduction, fields = {}) => {
     const end = RawEnd.dial(to.address);

@@ -15,20 +15,14 @@ import {
 } from '../../../../test/core/conformance/transport-messages.ts';
 import {
   helloBytes,
-  helloOfFirstRelease,
   ManualClock,
   RawEnd,
   RawServer,
 } from '../../../../test/core/conformance/transport-tools.ts';
 import { ByteWriter } from '../../wire/bytes.ts';
 import { FRAME_HEADER_BYTES } from '../../wire/frame.ts';
-import {
-  decodeHello,
-  HELLO_BYTES,
-  WIRE_VERSION_MAX,
-  WIRE_VERSION_MIN,
-} from '../../wire/handshake.ts';
-import { encodeMessages } from '../../wire/message.ts';
+import { decodeHello, HELLO_BYTES } from '../../wire/handshake.ts';
+import { encodeMessages, FORMATS_MIN, WIRE_VERSION } from '../../wire/message.ts';
 import type { Transport } from '../transport.ts';
 import { TCP_LIMITS } from './host.ts';
 import { plainSockets } from './sockets.ts';
@@ -201,18 +195,18 @@ describe('strangers', () => {
     await node.until(() => node.logged('PEER_REFUSED'));
   });
 
-  test('a node of the first release and this one both say what is the matter', async () => {
+  test('a peer that reads less than the floor is refused in both directions, with the step', async () => {
     const node = await start();
-    const peer = await rawServer();
+    const old = { versionMin: 2, versionMax: FORMATS_MIN - 1 };
     const dialing = RawEnd.dial(node.address);
-    node.transport.setPeers([{ id: 2, address: peer.address }]);
-    dialing.send(helloOfFirstRelease());
-    const answer = await dialing.bytes(36);
+    dialing.send(helloBytes(old));
     await dialing.closed();
-    assert.deepEqual([dialing.received.length, answer[7]], [36, 1]);
-    // It can't read this node's hello.
-    (await peer.connection(1)).socket.destroy();
-    await node.until(() => /runs the first release/.test(node.link(2).problem ?? ''));
+    assert.equal(decodeHello(dialing.received).refusal, 'version');
+    const peer = await rawServer();
+    node.transport.setPeers([{ id: 2, address: peer.address }]);
+    // It accepts this node, whose cluster may still have an old format.
+    (await peer.connection(1)).send(helloBytes(old));
+    await node.until(() => /Upgrade all nodes to 0\.12 first/.test(node.link(2).problem ?? ''));
     assert.ok(node.logged('PEER_REFUSED'));
   });
 
@@ -285,8 +279,8 @@ describe('strangers', () => {
         address: 'a:1',
         returns: false,
         isLed: false,
-        formats: WIRE_VERSION_MIN,
-        reads: WIRE_VERSION_MAX,
+        formats: FORMATS_MIN,
+        reads: WIRE_VERSION,
         index: 1,
         members: [],
         origin: null,
@@ -453,7 +447,7 @@ describe('a dialed connection', () => {
     (await server.connection(1)).send(helloBytes({ versionMin: 90, versionMax: 91 }));
     await node.until(() => node.logged('PEER_REFUSED'));
     assert.equal(node.link(2).state, 'refused');
-    const own = `${WIRE_VERSION_MIN}-${WIRE_VERSION_MAX}`;
+    const own = `${FORMATS_MIN}-${WIRE_VERSION}`;
     assert.ok(node.link(2).problem?.includes(`versions 90-91, this node ${own}`));
   });
 

@@ -28,8 +28,7 @@ export function encodeExpiry(id: bigint): Uint8Array {
 }
 
 /**
- * Encodes a command that revokes a lease during its grace period, unless it has been renewed since. Requires cluster
- * format 4: older members would not revoke it.
+ * Encodes a command that revokes a lease during its grace period, unless it has been renewed since.
  */
 export function encodePromptExpiry({ id, expiresAt }: Lease): Uint8Array {
   return encode(CommandTag.LEASE_EXPIRE, [id, BigInt(expiresAt)]);

@@ -24,7 +24,6 @@ class Members {
   readonly proposed: string[] = [];
   readonly all: { kv: KvMachine; machine: ServerMachine; check: StoreCheck }[];
   index = 0;
-  formats = 6;
   readonly #clock = new VirtualClock();
   readonly quarantined = new Set<number>();
   readonly stopped = new Set<number>();
@@ -61,7 +60,6 @@ class Members {
       },
       nameOf: member => `m${member}`,
       raised: text => this.logged.push(text),
-      formats: () => this.formats,
     });
     check.begin({
       id,
@@ -172,18 +170,6 @@ describe('members that compare their stores', () => {
     expect(await members.alarms()).toEqual([[5], [5], [5], [5], [5]]);
   });
 
-  test('name a revision in their requests while members may run 0.4', async () => {
-    const members = new Members(1, 2, 3);
-    members.formats = 5;
-    members.write(id => put(id === 3 ? 'b' : 'a'));
-    expect(await members.alarms()).toEqual([[3], [3], [3]]);
-    const requests = new Set(members.proposed.filter(json => json.includes('ask')));
-    expect([...requests]).toEqual(['{"kind":"ask","revision":2}']);
-    members.write(() => put('c'));
-    members.write(() => compact(3));
-    expect(await members.alarms()).toEqual([[], [], []]);
-  });
-
   test('all have the alarm where no majority decides', async () => {
     const members = new Members(1, 2);
     members.write(id => put(`${id}`));
@@ -191,9 +177,8 @@ describe('members that compare their stores', () => {
     expect(members.logged[0]).toContain('no majority agrees on either');
   });
 
-  test.each([5, 6])('clear the intact one once a majority runs, in format %i', async formats => {
+  test('clear the intact one once a majority runs', async () => {
     const members = new Members(1, 2, 3);
-    members.formats = formats;
     members.all[2]!.check.stop();
     members.write(id => (id === 1 ? put('a') : null));
     expect((await members.alarms(60_000))[1]!.toSorted()).toEqual([1, 2]);
@@ -227,13 +212,6 @@ describe('members that compare their stores', () => {
     });
     await members.alarms();
     expect(members.logged).toEqual([]);
-  });
-
-  test('write nothing before the upgrade is finished', async () => {
-    const members = new Members(1, 2, 3);
-    members.formats = 3;
-    await members.alarms();
-    expect(members.index).toBe(0);
   });
 });
 
@@ -285,9 +263,8 @@ describe('an outvoted member', () => {
     expect(await members.alarms()).toEqual([[], [], []]);
   });
 
-  test.each([5, 6])('with a write less is repaired in cluster format %i', async formats => {
+  test('with a write less is repaired', async () => {
     const members = await withThirdOutvoted(null);
-    members.formats = formats;
     members.restart(3, true);
     await members.alarms(60_000);
     expect([[...members.quarantined], [...members.stopped]]).toEqual([[3], [3]]);

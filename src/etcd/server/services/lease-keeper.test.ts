@@ -22,7 +22,6 @@ import { LeaseKeeper } from './lease-keeper.ts';
 const TTL_MS = 2000;
 let kv: KvMachine;
 let keeper: LeaseKeeper;
-let formats: number;
 /** How long the next proposal takes to be applied. */
 let commitMs: () => number;
 const driver = {
@@ -41,10 +40,8 @@ beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   kv = new KvMachine(new MemoryBackend());
   driver.isLeader = true;
-  formats = 4;
   commitMs = () => 5;
-  const membership = { committedVersion: () => ({ formats }) };
-  keeper = new LeaseKeeper({ host: systemMemberHost, kv, driver, membership } as unknown as Member);
+  keeper = new LeaseKeeper({ host: systemMemberHost, kv, driver } as unknown as Member);
 });
 
 afterEach(() => {
@@ -63,18 +60,14 @@ function livesFor(id: bigint): number {
   return performance.now() - from;
 }
 
-test.each([
-  [4, 0, 500],
-  [3, 800, 1300],
-])('with formats %i a lease ends %i to %i ms after its time', (inUse, least, most) => {
-  formats = inUse;
+test('a lease ends within 500 ms after its time', () => {
   vi.advanceTimersByTime(500);
   for (let i = 1n; i <= 20n; i++) {
     vi.advanceTimersByTime(70);
     grant(i);
     const ms = livesFor(i);
-    expect(ms).toBeGreaterThanOrEqual(TTL_MS + least);
-    expect(ms).toBeLessThanOrEqual(TTL_MS + most);
+    expect(ms).toBeGreaterThanOrEqual(TTL_MS);
+    expect(ms).toBeLessThanOrEqual(TTL_MS + 500);
   }
 });
 

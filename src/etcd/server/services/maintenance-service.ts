@@ -64,7 +64,6 @@ export class MaintenanceService {
         ...openPeersWarnings(config),
         // A member without a leader may not have learnt the cluster's formats yet.
         ...(raft.leader === 0 ? [] : upgradeNotices(membership.upgrade)),
-        ...membership.declaredNotices,
       ],
       problems: this.#problems(),
     };

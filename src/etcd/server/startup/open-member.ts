@@ -100,7 +100,6 @@ export async function openMember(
     kv,
     nameOf,
     clock,
-    formats: () => membership.formats,
     raised: text => logger.error(text),
   });
   const restoredVoters = isRestored(store.recovered)

@@ -83,7 +83,7 @@ function runRow({ due, startedAt, node: _, ...rest }: RunRecord): RunRow {
   return { ...rest, dueAt: due.getTime(), startedAt: startedAt?.getTime() ?? null };
 }
 
-/** Until its upgrade to 0.4 is finished, a cluster keeps only the last run. */
+/** A schedule that last ran under 0.3 or older has no history, but its last run. */
 function lastRunRows({ name, last }: ScheduleDetail): RunRow[] {
   if (last === null) return [];
   const { due, node, end: outcome, error = null } = last;

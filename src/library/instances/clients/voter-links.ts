@@ -8,7 +8,7 @@ import type { NodeId } from '../../../core/raft/types.ts';
 import { clientAddress } from '../../../core/transport/address.ts';
 import type { GuardedTransport } from '../../../core/transport/transport.ts';
 import type { Introduction, PeerAddress } from '../../../core/wire/introduction.ts';
-import { FORMATS_INSTANCES_MIN, WIRE_VERSION } from '../../../core/wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../core/wire/message.ts';
 import {
   decodeGuestMessage,
   encodeGuestMessage,
@@ -83,17 +83,12 @@ export class VoterLinks implements GuestLinks {
   }
 
   /** Queues a message. All messages of one turn of the event loop are sent together. */
-  post(
-    receivers: readonly NodeId[],
-    message: GuestMessage,
-    data?: Uint8Array,
-    isBinary?: boolean,
-  ): void {
+  post(receivers: readonly NodeId[], message: GuestMessage, data?: Uint8Array): void {
     const { id: from, clock, transport } = this.#parts;
     if (this.#outbox.length === 0) clock.endOfTurn(() => transport.send(this.#outbox.splice(0)));
     const own: GuestMessage =
       message.kind === 'call' ? { ...message, kind: 'clientCall' } : message;
-    const content = encodeGuestMessage(this.cluster, own, data, isBinary);
+    const content = encodeGuestMessage(this.cluster, own, data);
     for (const to of receivers) this.#outbox.push({ ...content, from, to });
   }
 
@@ -118,7 +113,7 @@ function introductionOf(id: NodeId): Introduction {
     index: 0,
     members: [],
     origin: null,
-    formats: FORMATS_INSTANCES_MIN,
+    formats: FORMATS_MIN,
     reads: WIRE_VERSION,
   };
 }

@@ -15,7 +15,7 @@ import {
   recordOf,
   spreadOverZones,
 } from './placement.ts';
-import { formatsReadBy, type InstanceStatus } from './status.ts';
+import type { InstanceStatus } from './status.ts';
 
 /** With a spare, the vote of an instance that stops can move at once. */
 const SPARES = 1;
@@ -67,7 +67,7 @@ function newcomers(
       status.promisedCluster === promisedCluster &&
       !status.isLeaving &&
       isNew(status) &&
-      formatsReadBy(status) >= formats,
+      status.reads >= formats,
   );
 }
 
@@ -109,10 +109,8 @@ function change(
 }
 
 function recordsOf(
-  { guests, formats }: MembershipVersion,
+  { guests }: MembershipVersion,
   some: readonly Candidate[],
 ): Map<NodeId, MemberRecord> {
-  return new Map(
-    some.map(one => [one.id, 'birth' in one ? recordOf(one, formats) : guests.get(one.id)!]),
-  );
+  return new Map(some.map(one => [one.id, 'birth' in one ? recordOf(one) : guests.get(one.id)!]));
 }

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { AddressBook } from '../../../core/members/address-book.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../core/wire/message.ts';
 import { InstanceCore } from './core.ts';
 import type { Effect, Facts } from './io.ts';
 import { encodeStatus, NO_COPY, parseStatus } from './status.ts';
@@ -226,45 +227,38 @@ test('a card is read back, with fields of later releases, and broken ones are dr
   );
 });
 
-/** The instance as release 0.3 presents it. */
-function asPrevious({ card: { reads: _, ...card } }: Actor): Pick<Actor, 'card'> {
-  return { card };
-}
-
+const asPrevious = ({ card }: Actor) => ({ card: { ...card, reads: FORMATS_MIN } });
 const asHolding = ({ card }: Actor) => ({ card: { ...card, holdsUpgrade: true } });
 
 test.each([
-  ['of 0.3', 4, asPrevious],
-  ['of 0.4', 5, ({ card }: Actor) => ({ card: { ...card, reads: 5 } })],
-  ['of 0.5', 6, ({ card }: Actor) => ({ card: { ...card, reads: 6 } })],
-  ['of 0.6', 7, ({ card }: Actor) => ({ card: { ...card, reads: 7 } })],
-  ['of 0.7', 8, ({ card }: Actor) => ({ card: { ...card, reads: 8 } })],
-  ['of 0.8', 9, ({ card }: Actor) => ({ card: { ...card, reads: 9 } })],
-  ['of 0.9', 10, ({ card }: Actor) => ({ card: { ...card, reads: 10 } })],
-  ['of 0.10', 11, ({ card }: Actor) => ({ card: { ...card, reads: 11 } })],
-  ['that holds the upgrade', 11, asHolding],
+  ['of the previous release', FORMATS_MIN, asPrevious],
+  ['that holds the upgrade', FORMATS_MIN, asHolding],
 ])('one instance %s makes a bootstrap use format %d', (_, formats, as) => {
   const [a, b, c] = actors('abc');
   for (let i = 0; i < 5; i++) for (const one of [a, b, c]) one.hears(a, b, as(c));
   expect(a.founding).toMatchObject({ formats, voters: { size: 3 } });
 });
 
-test('a state of format 4 keeps that format while an instance holds the upgrade', () => {
+test('a state keeps its format while an instance holds the upgrade', () => {
   const [a, b, c] = actors('abc');
   a.facts = { ...a.facts, copy: { index: 9, token: 9 } };
   a.pass(1);
   for (let i = 0; i < 5; i++) for (const one of [a, b, c]) one.hears(a, b, asHolding(c));
-  expect(a.founding?.formats).toBe(4);
+  expect(a.founding?.formats).toBe(FORMATS_MIN);
 });
 
-test('a state of format 5 is bootstrapped in that format, without voters of the previous release', () => {
+test('a state of the newest format is bootstrapped in that format, without voters of the previous release', () => {
   const [a, b, c] = actors('abc');
   const { membership } = a.facts;
-  a.facts = { ...a.facts, membership: { ...membership, formats: 5 }, copy: { index: 9, token: 9 } };
+  a.facts = {
+    ...a.facts,
+    membership: { ...membership, formats: WIRE_VERSION },
+    copy: { index: 9, token: 9 },
+  };
   a.pass(1);
   a.facts = { ...a.facts, membership };
   for (let i = 0; i < 5; i++) for (const one of [a, b, c]) one.hears(a, b, asPrevious(c));
-  expect(a.founding?.formats).toBe(5);
+  expect(a.founding?.formats).toBe(WIRE_VERSION);
   expect([...a.founding!.voters.values()].map(({ address }) => address)).toEqual([...'ab']);
 });
 
@@ -274,7 +268,7 @@ test('the leader of a cluster in format 5 reports an instance of the previous re
   const { membership: blank } = a.facts;
   const members = new Map([[id, { address: 'a', birth }]]);
   const config = { ...blank.config, voters: [id] };
-  const membership = { ...blank, index: 1, cluster: 7, formats: 5, members, config };
+  const membership = { ...blank, index: 1, cluster: 7, formats: WIRE_VERSION, members, config };
   a.hears({
     card: {
       ...b.card,
@@ -286,9 +280,34 @@ test('the leader of a cluster in format 5 reports an instance of the previous re
   a.facts = { ...a.facts, membership, firstIndex: 1, hasLeader: true, followers: [] };
   const joining = { ...b.card, serial: 9, promisedCluster: 7 };
   const decisions = () => a.effects.filter(({ kind }) => kind === 'outdated' || kind === 'propose');
-  a.hears({ card: { ...joining, reads: 4 } });
+  a.hears({ card: { ...joining, reads: FORMATS_MIN } });
   a.pass(1000);
-  expect(decisions()).toEqual([{ kind: 'outdated', address: 'b', formats: 5 }]);
+  expect(decisions()).toEqual([{ kind: 'outdated', address: 'b', formats: WIRE_VERSION }]);
   a.hears({ card: joining });
   expect(decisions().at(-1)?.kind).toBe('propose');
+});
+
+/** `b` as the leader of a running cluster. */
+function leading({ card }: Actor, fields: object): Pick<Actor, 'card'> {
+  const voterSets = [{ cluster: 7, halves: [[{ id: card.id, birth: 1, address: card.address }]] }];
+  return { card: { ...card, serial: 99, promisedCluster: 7, voterSets, founded: 5, ...fields } };
+}
+
+test.each([
+  [{ reads: FORMATS_MIN, formats: FORMATS_MIN }, 7],
+  [{ reads: FORMATS_MIN, formats: FORMATS_MIN - 1 }, 0],
+  [{ reads: FORMATS_MIN - 1 }, 0],
+])('beside a cluster with %j, a new instance is promised to %i', (fields, promised) => {
+  const [a, b, c] = actors('abc');
+  // A guest has no replica, so its handshake does not show the format.
+  const guest = leading(c, { voterSets: leading(b, {}).card.voterSets });
+  for (let i = 0; i < 5; i++) a.hears(guest, leading(b, fields));
+  expect([a.card.promisedCluster, a.founding]).toEqual([promised, undefined]);
+  if (promised === 0) expect(a.core.wait).toEqual({ code: 'oldCluster', addresses: ['b'] });
+});
+
+test('an old instance without a cluster keeps nobody from joining a new one', () => {
+  const [a, b, c] = actors('abc');
+  a.hears({ card: { ...c.card, reads: FORMATS_MIN - 1 } }, leading(b, { formats: WIRE_VERSION }));
+  expect(a.card.promisedCluster).toBe(7);
 });

@@ -192,7 +192,7 @@ export type Effect =
 export type WaitReason =
   | { readonly code: 'entering' | 'founding' }
   | {
-      readonly code: 'unlisted' | 'unlistedCluster' | 'disagree' | 'voters';
+      readonly code: 'unlisted' | 'unlistedCluster' | 'oldCluster' | 'disagree' | 'voters';
       readonly addresses: readonly string[];
     }
   | {

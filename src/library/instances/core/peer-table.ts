@@ -46,13 +46,10 @@ class Contact {
   refusingMs: number | null = null;
   /** Set once the series is long enough: the voters that its last refusal shows to be dead. */
   refusedFor: readonly NodeId[] | null = null;
-  /** The series includes a reset. */
-  hasReset = false;
 
   forgetRefusals(): void {
     this.refusingMs = null;
     this.refusedFor = null;
-    this.hasReset = false;
   }
 }
 
@@ -60,7 +57,6 @@ export class PeerTable {
   readonly #own: InstanceSettings;
   readonly #contacts = new Map<string, Contact>();
   readonly #listed: DiscoveryList;
-  #trustsResets = false;
   #leftOut: readonly string[] = [];
 
   constructor(own: InstanceSettings) {
@@ -152,14 +148,6 @@ export class PeerTable {
     return unansweredMs !== null && unansweredMs >= SILENT_MS_MIN && refusingMs === null;
   }
 
-  /** Sets whether a reset counts as a refusal. Returns whether that has put an address back on the list. */
-  trustResets(trusts: boolean): boolean {
-    this.#trustsResets = trusts;
-    const reset = trusts ? [] : [...this.#contacts.values()].filter(({ hasReset }) => hasReset);
-    for (const contact of reset) contact.forgetRefusals();
-    return reset.length > 0;
-  }
-
   /** Whether discovery lists the address, or another name for it. */
   isListed(address: string): boolean {
     return this.listed.some(
@@ -230,7 +218,9 @@ export class PeerTable {
 
   /** Returns whether the address has just begun to count as refusing. */
   probeEnded({ address, problem, isReset = false, ...result }: ProbeResult): boolean {
-    const isRefused = result.isRefused === true || (isReset && this.#trustsResets);
+    // Rule 5 of the lease: where it is required, a reset counts as a refusal.
+    const isRefused =
+      result.isRefused === true || (isReset && this.#own.lease?.isRequired === true);
     const contact = this.#contact(address);
     const { probe, refusedFor } = contact;
     contact.probe = null;
@@ -241,7 +231,6 @@ export class PeerTable {
       return false;
     }
     contact.isFresh = false;
-    contact.hasReset ||= isReset;
     contact.refusingMs ??= 0;
     if (contact.refusingMs >= REFUSAL_MS_MIN) contact.refusedFor = probe.voters;
     return refusedFor === null && contact.refusedFor !== null;

@@ -3,7 +3,7 @@
 
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import type { KnownMember } from '../../../core/wire/introduction.ts';
-import { FORMATS_INSTANCES_MIN } from '../../../core/wire/message.ts';
+import { FORMATS_MIN } from '../../../core/wire/message.ts';
 import type { LeaseStanding, LeaseWait } from '../lease/io.ts';
 
 /**
@@ -54,11 +54,13 @@ export interface InstanceStatus {
   readonly founded: LogIndex;
   /** Other clusters that the instance heard of before a majority confirmed its leader. */
   readonly outlives: readonly number[];
-  /** The newest cluster format that the instance can read. Release 0.3 omits it. */
-  readonly reads?: number;
+  /** The newest cluster format that the instance can read. */
+  readonly reads: number;
+  /** The format of the instance's cluster, if it has a replica. The receiver takes it from the handshake. */
+  readonly formats?: number;
   /** The instance keeps an upgrade unfinished (`finishUpgrade: false`). */
   readonly holdsUpgrade?: boolean;
-  /** The readable name of the instance. Release 0.3 omits it. */
+  /** The readable name of the instance. */
   readonly host?: string;
   /** Why the instance can't load the checkpoint, which it needs to bootstrap a cluster. */
   readonly checkpointProblem?: string;
@@ -70,8 +72,9 @@ export interface InstanceStatus {
   readonly replaced?: readonly number[];
 }
 
-export function formatsReadBy({ reads = FORMATS_INSTANCES_MIN }: InstanceStatus): number {
-  return reads;
+/** Whether the instance's release or cluster has a format that this release does not write. */
+export function isTooOld({ reads, formats = reads }: InstanceStatus): boolean {
+  return Math.min(reads, formats) < FORMATS_MIN;
 }
 
 export const NO_COPY: StateCopy = { index: 0, token: 0 };
@@ -130,7 +133,7 @@ function isStatus(status: InstanceStatus): boolean {
       copy.token,
     ].every(isNonNegativeInteger) &&
     [status.name, status.address, status.zone, status.state].every(isString) &&
-    isNonNegativeInteger(formatsReadBy(status)) &&
+    isNonNegativeInteger(status.reads) &&
     [status.checkpointProblem ?? '', status.host ?? ''].every(isString) &&
     (status.leaseWait === undefined || isString(status.leaseWait.detail)) &&
     (status.replaced ?? []).every(isNonNegativeInteger) &&

@@ -1,4 +1,4 @@
-// The binary form of the messages that each call of a guest causes. Needs cluster format 7. Numbers are varints, and an
+// The binary form of the messages that each call of a guest causes. Numbers are varints, and an
 // id is a text of wire/short-text.ts. A message in JSON starts with another byte.
 //
 //     1 id timeoutMs                                      `call` with a proposal

@@ -91,13 +91,7 @@ interface Failed {
 
 /** The interface for sending guest messages over an instance's links. */
 export interface GuestLinks {
-  /** @param isBinary Whether all receivers read binary-messages.ts. */
-  post(
-    to: readonly NodeId[],
-    guestMessage: GuestMessage,
-    data?: Uint8Array,
-    isBinary?: boolean,
-  ): void;
+  post(to: readonly NodeId[], guestMessage: GuestMessage, data?: Uint8Array): void;
   isUp(peer: NodeId): boolean;
 }
 
@@ -109,10 +103,9 @@ export function encodeGuestMessage(
   cluster: number,
   guestMessage: GuestMessage,
   bytes: Uint8Array = NO_DATA,
-  isBinary = false,
 ): Omit<ForwardProposals, 'from' | 'to'> {
   const part = (data: Uint8Array) => ({ kind: 'command', data, session: 0, sequence: 0 }) as const;
-  const head = (isBinary && encodeBinary(guestMessage)) || jsonCodec.encode(guestMessage);
+  const head = encodeBinary(guestMessage) ?? jsonCodec.encode(guestMessage);
   return {
     kind: 'forward',
     term: 0,

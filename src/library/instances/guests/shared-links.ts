@@ -95,17 +95,12 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   }
 
   /** Queues a message. All messages of one turn of the event loop are sent together. */
-  post(
-    receivers: readonly NodeId[],
-    guestMessage: GuestMessage,
-    data?: Uint8Array,
-    isBinary?: boolean,
-  ): void {
+  post(receivers: readonly NodeId[], guestMessage: GuestMessage, data?: Uint8Array): void {
     if (receivers.length === 0) return;
     const { id: from, promisedCluster } = this.#owner.card();
     if (this.#outbox.length === 0)
       this.#owner.clock.endOfTurn(() => this.#sendNow(this.#outbox.splice(0)));
-    const content = encodeGuestMessage(promisedCluster, guestMessage, data, isBinary);
+    const content = encodeGuestMessage(promisedCluster, guestMessage, data);
     for (const to of receivers) this.#outbox.push({ ...content, from, to });
   }
 

@@ -16,7 +16,6 @@ import type {
   NodeReport,
 } from '../../../core/replica/replica.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../core/replica/settings.ts';
-import { FORMATS_INSTANCES_MIN } from '../../../core/wire/message.ts';
 import type { CheckpointSettings } from '../../stores/checkpoint-options.ts';
 import { Agreement } from '../agreement/agreement.ts';
 import { keepState } from '../agreement/repair.ts';
@@ -83,7 +82,7 @@ export class Instance implements InstanceReplica {
       () => this.#incarnation,
       ready,
       () => (this.#store?.standby?.caller ? null : this.#waitsFor),
-      () => Math.max(FORMATS_INSTANCES_MIN, this.#store?.standby?.formats ?? 0),
+      () => this.#store?.standby?.formats ?? 0,
     );
     this.driver = this.#createDriver();
     this.guest = {

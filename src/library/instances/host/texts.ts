@@ -3,6 +3,7 @@
 import { nodeLabel } from '../../../core/base/node-label.ts';
 import type { MembershipVersion } from '../../../core/members/address-book.ts';
 import { unreachable } from '../../../core/raft/assert.ts';
+import { oldClusterText } from '../base/old-cluster.ts';
 import type { InstanceSettings, RestartReason, WaitReason } from '../core/io.ts';
 import type { InstanceStatus } from '../core/status.ts';
 import { leaseWaitText } from '../lease/texts.ts';
@@ -87,6 +88,8 @@ export function waitText(
       return `its address ${own.address} is not among the listed instances (${names}). On Kubernetes, the Service must be headless (\`clusterIP: None\`) and set \`publishNotReadyAddresses\``;
     case 'unlistedCluster':
       return `a cluster of this service has contacted it from ${names}, but its discovery lists no instance of that cluster. It waits until the two lists agree`;
+    case 'oldCluster':
+      return oldClusterText(`the cluster at ${names}`);
     case 'lease':
       if (wait.refusing.length === 0) return leaseWaitText(wait.lease);
       return `${leaseWaitText(wait.lease)} (these listed addresses refuse or reset connections: ${wait.refusing.join(', ')})`;

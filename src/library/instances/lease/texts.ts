@@ -6,9 +6,6 @@ import type { LeaseEffect, LeaseWait } from './io.ts';
 export const LEASE_EXPIRED =
   'the lease in the checkpoint store was not renewed in time, so no write is acknowledged';
 
-export const LEASE_UNUSED =
-  'the lease in the checkpoint store is not in use until the upgrade is finished, so it prevents no split brain yet. Update all instances, and remove `finishUpgrade: false`';
-
 export function leaseWaitText({ reason, detail }: LeaseWait): string {
   switch (reason) {
     case 'standby':

@@ -4,20 +4,20 @@ import { KontikiError } from '../../../core/base/errors.ts';
 import { type MembershipVersion, membersAndGuests } from '../../../core/members/address-book.ts';
 import type { MemberInfo } from '../../../core/replica/members/members.ts';
 import type { InstanceInfo, NodeMembership } from '../../../core/replica/replica.ts';
-import { FORMATS_INSTANCES_MIN } from '../../../core/wire/message.ts';
+import { FORMATS_MIN } from '../../../core/wire/message.ts';
 
 export function membershipFacade(
   current: () => { readonly membership: MembershipVersion; readonly cluster: number },
   ready: Promise<void>,
   waitsFor: () => string | null,
-  formatsMin = () => FORMATS_INSTANCES_MIN,
+  standbyFormats: () => number,
 ): NodeMembership {
   // A program need not wait for it: a failure is also logged, and fails every call.
   ready.catch(() => {});
   return {
     ready,
     get formats() {
-      return Math.max(formatsMin(), current().membership.formats);
+      return Math.max(FORMATS_MIN, standbyFormats(), current().membership.formats);
     },
     change: refuse,
     members: {

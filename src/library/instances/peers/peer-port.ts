@@ -67,8 +67,9 @@ export function receiveStatus(
   peer: number,
   theirs: Introduction,
 ): InstanceStatus | null {
-  const status = parseStatus(theirs.card ?? '');
-  if (status?.id !== peer || status.address !== theirs.address) return null;
+  const sent = parseStatus(theirs.card ?? '');
+  if (sent?.id !== peer || sent.address !== theirs.address) return null;
+  const status = theirs.index === 0 ? sent : { ...sent, formats: theirs.formats };
   exchange.heard(status);
   return status;
 }

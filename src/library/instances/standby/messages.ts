@@ -27,7 +27,7 @@ export interface CallsHeader {
   readonly from: NodeId;
   /** The `commandVersion` of the standby's state machine. */
   readonly version: number;
-  /** The newest cluster format that the standby reads. Releases before 0.9 neither send nor read this and the next field. */
+  /** The newest cluster format that the standby reads. */
   readonly reads?: number;
   /** The standby has `finishUpgrade: false`. */
   readonly holdsUpgrade?: true;

@@ -120,7 +120,7 @@ export function internalCommandData(note: InternalCommand): Uint8Array {
   return framed(jsonCodec.encode(note), writer => writer.u8(INTERNAL));
 }
 
-/** Encodes a command in the binary form of cluster format 7. Returns null if it has none. */
+/** Encodes a command in its binary form. Returns null if it has none. */
 export function binaryCommandData(note: InternalCommand): Uint8Array | null {
   if (note.kind !== 'lock') return null;
   header.reset();

@@ -1,4 +1,4 @@
-// The binary form of the lock commands that a node proposes most often. Needs cluster format 7. Numbers are varints, and
+// The binary form of the lock commands that a node proposes most often. Numbers are varints, and
 // texts are those of wire/short-text.ts.
 //
 //     0 name id ttlMs host     claim

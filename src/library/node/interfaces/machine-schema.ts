@@ -10,7 +10,7 @@ export interface MachineSchema {
   readonly commands: readonly string[];
   /** Runs migrations after those that the state has, as atomically as a command. */
   migrate(migrations: readonly string[], context: StampedContext): void;
-  /** Whether the migration rebuilds tables. It then runs without other migrations, and needs cluster format 8. */
+  /** Whether the migration rebuilds tables. It then runs without other migrations. */
   isRebuild?(migration: string): boolean;
   /** Whether the command uses what only a later migration creates. It changes nothing. */
   needsMigration(command: unknown, context: StampedContext): boolean;

@@ -11,7 +11,7 @@ export interface StaggerHost {
   readonly electionMs: number;
   /** How long the next snapshot will block the event loop; see UserState. */
   expectedMs(knownFromMs: number): number;
-  /** False if the cluster has no quorum without this node, or its rolling upgrade is not finished. */
+  /** False if the cluster has no quorum without this node. */
   canTakeTurns(): boolean;
   isLeader(): boolean;
   handOver(): Promise<unknown>;

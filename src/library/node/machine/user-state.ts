@@ -86,7 +86,7 @@ export class UserState {
     this.scanner = codecs.state === stateCodec ? this.description.scanner : null;
     this.#initialState = this.description.object?.initialState;
     this.initialNames = this.#allNames = fieldNamesOf(this.#initialState?.());
-    const fields = this.encodeNames(false);
+    const fields = this.encodeNames();
     this.program = `${user.commandVersion ?? 1} ${fields ? crc32c(fields) : 0}`;
   }
 
@@ -121,8 +121,8 @@ export class UserState {
   }
 
   /** Undefined unless the machine is an objectMachine(). */
-  encodeNames(withForeign: boolean): Uint8Array | undefined {
-    return this.#initialState && jsonCodec.encode(withForeign ? this.#allNames : this.initialNames);
+  encodeNames(): Uint8Array | undefined {
+    return this.#initialState && jsonCodec.encode(this.#allNames);
   }
 
   /** Whether a snapshot would turn one object into two. */

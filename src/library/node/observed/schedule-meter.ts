@@ -99,11 +99,10 @@ export class ScheduleMeter implements RunObserver {
     if (this.#ends.hasSubscribers) this.#ends.publish({ node: this.#id, ...run });
   }
 
-  /** @param hasFunctions Whether the table says which nodes have a schedule's function. */
-  metrics(hasFunctions: boolean): ScheduleMetrics[] {
+  metrics(): ScheduleMetrics[] {
     const remembered = this.#lastSuccess;
     this.#lastSuccess = new Map();
-    const series = this.#series(hasFunctions);
+    const series = this.#series();
     for (const [name, { running }] of this.#counters)
       if (name !== OTHERS && running === 0 && !series.has(name)) this.#counters.delete(name);
     const gauges = new Map<string, Gauges>();
@@ -122,15 +121,15 @@ export class ScheduleMeter implements RunObserver {
   }
 
   /** The gauges of each registered schedule, and of each handler for all its stored schedules. */
-  #series(hasFunctions: boolean): Map<string, Gauges> {
+  #series(): Map<string, Gauges> {
     const { stored, workers } = this.#table;
     const series = new Map<string, Gauges>();
     for (const [name, schedule] of this.#table.registered())
-      series.set(name, this.#gaugesOf(schedule, hasFunctions));
+      series.set(name, this.#gaugesOf(schedule));
     const handlers = new Map<string, Gauges>();
     for (const schedule of stored.all.values()) {
       const { handler } = schedule.stored!;
-      const own = this.#gaugesOf(schedule, hasFunctions);
+      const own = this.#gaugesOf(schedule);
       handlers.set(handler, handlerGauges(own, handlers.get(handler) ?? own));
     }
     for (const handler of [...workers.handlers.keys(), ...handlers.keys()])
@@ -138,7 +137,7 @@ export class ScheduleMeter implements RunObserver {
     return series;
   }
 
-  #gaugesOf(schedule: Readonly<Schedule>, hasFunctions: boolean): Gauges {
+  #gaugesOf(schedule: Readonly<Schedule>): Gauges {
     const { runs, last, isPaused } = schedule;
     const next = runs[0];
     const isOpen = next !== undefined && (!isPaused || next.token !== 0);
@@ -150,7 +149,7 @@ export class ScheduleMeter implements RunObserver {
       overdueSeconds: isOpen ? Math.max(0, wallOf(this.#clock) - next.due) / 1000 : 0,
       isPaused: Number(isPaused),
       lacksFunction: Number(
-        hasFunctions && next !== undefined && this.#table.workers.nodesFor(schedule).length === 0,
+        next !== undefined && this.#table.workers.nodesFor(schedule).length === 0,
       ),
     };
   }

@@ -26,7 +26,7 @@ export interface LockClaim {
   readonly name: string;
   readonly id: string;
   readonly ttlMs: number;
-  /** The name of the requesting node; needs cluster format 5. */
+  /** The name of the requesting node. Absent in old entries. */
   readonly host?: string;
 }
 
@@ -34,7 +34,7 @@ export type LockCommand =
   | LockClaim
   /** Restarts the TTL. Returns the token, or 0 if the request has expired. */
   | { readonly do: 'renew'; readonly name: string; readonly id: string }
-  /** Renews several requests; needs cluster format 4 or later. Returns the tokens of those that have expired. */
+  /** Renews several requests. Returns the tokens of those that have expired. */
   | { readonly do: 'renewMany'; readonly tokens: readonly number[] }
   | { readonly do: 'release'; readonly name: string; readonly id: string }
   /** After writes may have been lost: existing requests can no longer be renewed, and later tokens exceed `above`. */
@@ -58,7 +58,7 @@ export interface QueuedRequest {
   readonly host?: string;
   /** When it was queued or, if it holds the lock, when it got it, on the replicated clock. Only set with `host`. */
   since?: number;
-  /** A takeover has restarted its TTL, and it has not been renewed since. Needs cluster format 7. */
+  /** A takeover has restarted its TTL, and it has not been renewed since. */
   isInherited?: true;
 }
 
@@ -71,7 +71,6 @@ interface SnapshotImage {
 interface TokenOffset {
   /** Requests with tokens up to this value are not renewed, unless `renewsAbove` is lower. */
   readonly floor: number;
-  /** Needs cluster format 7. */
   readonly renewsAbove?: number;
   /** Added to a log index to make a token. */
   readonly offset: number;

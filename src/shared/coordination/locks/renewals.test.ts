@@ -5,10 +5,7 @@ import type { LockRequest } from './lock-request.ts';
 import { type LockCommand, LockTable } from './lock-table.ts';
 import { Renewals } from './renewals.ts';
 
-test.each([
-  [false, ['renew', 'renew', 'renew']],
-  [true, ['renewMany', 'renewMany']],
-])('each claim learns whether it has its place; upgrade finished: %s', async (canBatch, kinds) => {
+test('each claim learns whether it has its place', async () => {
   const clock = new VirtualClock();
   const table = new LockTable();
   const given = [] as string[];
@@ -20,10 +17,13 @@ test.each([
     given.push(order.do);
     return table.apply({ index: 5, term: 1 }, order);
   };
-  const renewals = new Renewals({ clock, propose: propose as Propose, supports: () => canBatch });
+  const renewals = new Renewals({ clock, propose: propose as Propose });
   const answers = Promise.all(claims.map(request => renewals.renew(request as LockRequest)));
   await clock.advance(50);
-  expect([await answers, given]).toEqual([[true, false, true], kinds]);
+  expect([await answers, given]).toEqual([
+    [true, false, true],
+    ['renewMany', 'renewMany'],
+  ]);
 });
 
 test('a slow answer fails the renewal of a short claim, not that of a long one in the same entry', async () => {
@@ -33,7 +33,7 @@ test('a slow answer fails the renewal of a short claim, not that of a long one i
       clock.after(500, () => resolve([]));
       clock.after(timeoutMs, () => reject(new Error('late')));
     });
-  const renewals = new Renewals({ clock, propose: propose as Propose, supports: () => true });
+  const renewals = new Renewals({ clock, propose: propose as Propose });
   const claims = [60_000, 60_000, 1000].map((ttlMs, token) => ({ token, ttlMs }) as LockRequest);
   const answers = Promise.all(claims.map(request => renewals.renew(request).catch(() => 'late')));
   await clock.advance(1000);

@@ -1,5 +1,5 @@
-// Commands that do the work of several in one log entry, so that a run needs only its claim and its result. They need
-// cluster format 7, and are stored as JSON, so property names are a format.
+// Commands that do the work of several in one log entry, so that a run needs only its claim and its result. They are
+// stored as JSON, so property names are a format.
 
 import type { LogId, NodeId } from '../../../core/raft/types.ts';
 import type { Fence, LockClaim, LockTable } from '../locks/lock-table.ts';

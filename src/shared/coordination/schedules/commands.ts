@@ -14,7 +14,6 @@ export type ScheduleCommand =
    * by then.
    */
   | (RunFence & { readonly do: 'unbegun' })
-  // The commands from here on need cluster format 5: an older release would take them for `resume`.
   | { readonly do: 'runNow'; readonly name: string; readonly at: number }
   /** Cancels the first run; with `due`, only if it is that run. */
   | { readonly do: 'cancel'; readonly name: string; readonly due?: number }
@@ -23,7 +22,7 @@ export type ScheduleCommand =
   | WorkerCommand
   | UpsertCommand;
 
-/** Creates or replaces a stored schedule. Needs cluster format 6. */
+/** Creates or replaces a stored schedule. */
 export interface UpsertCommand {
   readonly do: 'upsert';
   readonly name: string;
@@ -37,7 +36,7 @@ export type WorkerCommand =
   /** Asks all workers to answer. Ignored unless it is appended in `term`, and `round` is the table's current one. */
   | { readonly do: 'rollCall'; readonly term: Term; readonly round: number }
   | (WorkerId & { readonly do: 'present' | 'leave' })
-  /** Replaces the list of a worker's handlers. Needs cluster format 6. */
+  /** Replaces the list of a worker's handlers. */
   | (NewWorker & { readonly do: 'handle'; readonly handlers: readonly string[] });
 
 /** A process that has registered functions. A node keeps its id across restarts, so each process draws a session. */
@@ -74,8 +73,8 @@ export interface DueCommand {
   /** The newest due times between `from` and `until`, oldest first. */
   readonly times: readonly number[];
   /**
-   * With `missed: 'skip'`, the newest due time waits for a run that has begun. Needs cluster format 6: older releases
-   * drop that due time, and their entries must keep that effect.
+   * With `missed: 'skip'`, the newest due time waits for a run that has begun. An old entry without this field
+   * drops that due time.
    */
   readonly waits?: true;
 }
@@ -89,7 +88,7 @@ export interface RunFence {
 export interface BeginCommand extends RunFence {
   readonly do: 'begin';
   readonly node: NodeId;
-  /** Needs cluster format 5. */
+  /** Absent in old entries. */
   readonly start?: RunStart;
   /** The id of the lock request, if the same entry has claimed the lock (combined-commands.ts). */
   readonly request?: string;
@@ -101,9 +100,9 @@ export interface EndCommand extends RunFence {
   readonly due: number;
   readonly end: RunEnd;
   readonly error?: string;
-  /** Needs cluster format 5. */
+  /** Absent in old entries. */
   readonly report?: AttemptReport;
-  /** The run ended under its lock, which may have expired since. Valid until another attempt begins. Needs cluster format 8. */
+  /** The run ended under its lock, which may have expired since. Valid until another attempt begins. */
   readonly isLate?: true;
 }
 

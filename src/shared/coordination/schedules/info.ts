@@ -27,7 +27,7 @@ export interface ScheduleInfo extends Definition {
     readonly due: Date;
     readonly node: NodeId;
     readonly attempt: number;
-    /** The `name` of the node. This and `startedAt` are null until the cluster's upgrade to 0.4 is finished. */
+    /** The `name` of the node. This and `startedAt` are null for a run that 0.3 or older has begun. */
     readonly host: string | null;
     readonly startedAt: Date | null;
   } | null;
@@ -44,8 +44,8 @@ export interface ScheduleInfo extends Definition {
     readonly error?: string;
   } | null;
   /**
-   * The nodes that have a function for the schedule, each with the cron expression in its code. Null until the
-   * cluster's upgrade to 0.4 is finished.
+   * The nodes that have a function for the schedule, each with the cron expression in its code.
+   * Null only if that is not known.
    */
   readonly nodes: readonly ScheduleNode[] | null;
 }

@@ -1,4 +1,4 @@
-// Fixed intervals. A definition stores one in place of a cron expression, which needs cluster format 6.
+// Fixed intervals. A definition stores one in place of a cron expression.
 
 import type { Calendar } from './calendar.ts';
 

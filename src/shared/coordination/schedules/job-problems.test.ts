@@ -19,7 +19,7 @@ function tableOf(changes: object, count = 1) {
   );
   const createCalendar = vi.fn(systemCalendar);
   const table = { registered: all, stored: { all: [] }, workers: { nodesFor: () => [] } };
-  const parts = { clock: { now: () => time.ms }, table, createCalendar, supports: () => true };
+  const parts = { clock: { now: () => time.ms }, table, createCalendar };
   const problems = new JobProblems(parts as never);
   const at = (ms: number) => {
     time.ms = ms;

@@ -42,7 +42,7 @@ export class RollCalls {
       leader.propose({ kind: 'schedule', order: { do: 'rollCall', term, round } });
   }
 
-  /** Needed while definitions compete, or runs are not taken. Without workers, as before cluster format 5, it never is. */
+  /** Needed while definitions compete, or runs are not taken. Without workers, it never is. */
   #isNeeded(): boolean {
     const before = this.#waiting;
     this.#waiting = new Map();

@@ -1,5 +1,5 @@
 // The replicated state of one schedule. It is stored as JSON in snapshots, and in the client's keys, so property names
-// are a format. Optional properties need cluster format 5. Times are milliseconds since 1970.
+// are a format. Times are milliseconds since 1970.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import { utf8Of } from '../../../core/base/utf8.ts';
@@ -39,7 +39,7 @@ export interface Schedule {
   history?: Attempt[];
   /** The due time of the latest run that runNow() has queued. */
   manualDue?: number;
-  /** Present if upsert() has created the schedule, which then has no versions. Needs cluster format 6. */
+  /** Present if upsert() has created the schedule, which then has no versions. */
   stored?: Stored;
 }
 
@@ -81,7 +81,7 @@ export interface Run {
   lost: readonly LogIndex[];
   /** The start of the latest attempt. */
   start?: RunStart;
-  /** The last `take` command that began the run, so that a node which missed the answer can give it back. Needs cluster format 7. */
+  /** The last `take` command that began the run, so that a node which missed the answer can give it back. */
   taken?: { readonly request: string; readonly token: LogIndex };
   /** The number of attempts that failed and were granted a retry. */
   failures?: number;

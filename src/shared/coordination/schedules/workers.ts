@@ -1,5 +1,5 @@
 // The workers of the schedule table: the processes that have registered functions, and the runs assigned to each. This
-// is replicated state, and needs cluster format 5.
+// is replicated state.
 //
 // Workers send no heartbeats, so that an idle cluster writes nothing. While it matters whether they are alive, the
 // leader proposes roll calls (roll-calls.ts), and a worker that misses several is removed.
@@ -17,7 +17,7 @@ export interface Worker {
   unanswered: number;
   /** The worker has left an assigned run to another node. It gets no more runs until it answers. */
   isAway: boolean;
-  /** The handlers for stored schedules. Needs cluster format 6. */
+  /** The handlers for stored schedules. */
   handlers?: readonly string[];
 }
 

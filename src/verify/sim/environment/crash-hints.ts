@@ -1,7 +1,7 @@
 // What simulated transports report about their peers' presence. The peers of a killed process find it gone after a redial,
 // or only see its connections close. Those of a machine without power notice nothing.
 // Unless the run has a single fault, hints are also late, missing at some peers,
-// or false, and nodes of an older release get none.
+// or false, and some nodes get none.
 
 import type { NodeId } from '../../../core/raft/types.ts';
 import { WIRE_VERSION } from '../../../core/wire/message.ts';

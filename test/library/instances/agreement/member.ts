@@ -47,7 +47,6 @@ export class Member {
     },
     tables: {
       lastChangeIndex: null as number | null,
-      supports: () => this.node.formats >= 10,
       types: {
         has: (node: number) => node === 1 && this.hasAnnouncedTypes,
         withoutMachine: [] as number[],
@@ -77,7 +76,6 @@ export class Member {
     advance: () => void this.router.advances++,
   };
   readonly node = {
-    formats: 10,
     leader: 2,
     term: 1,
     firstIndex: 5,

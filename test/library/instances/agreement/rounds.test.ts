@@ -20,7 +20,6 @@ describe('a member', () => {
   });
 
   test.each<[string, (m: Member) => unknown]>([
-    ['in an older cluster format', m => (m.node.formats = 8)],
     ['without a leader', m => (m.driver.leader = 0)],
     ['before its admission', m => (m.isMember = false)],
     ['while its replica is replaced', m => (m.isRunning = false)],
@@ -83,8 +82,6 @@ describe('a member', () => {
       readableFrom: 2,
       code: 77,
     });
-    m.node.formats = 9;
-    expect(m.round()).not.toHaveProperty('wasRead');
   });
 
   test.each([
@@ -398,20 +395,6 @@ test.each(['here', 'before a snapshot'])(
     ]);
   },
 );
-
-test('in an older cluster format a new member answers at once, stores no table, and leaves without a round', () => {
-  const m = new Member();
-  Object.assign(m.node, { formats: 8, admittedAt: 8 });
-  m.read();
-  m.agreement.handOver(9000, () => m.did.push('released'));
-  expect([
-    m.agreement.route(true),
-    m.record.encode(),
-    m.record.beforeRestore(30, true),
-    m.did,
-  ]).toEqual(['local', null, null, ['released']]);
-  expect(m.standBy().agreement.mayStop()).toBe(true);
-});
 
 test.each<[string, (m: Member) => unknown]>([
   ['lacks a command', m => m.record.recordMissed(20, new Error() as never)],

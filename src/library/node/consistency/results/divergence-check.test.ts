@@ -22,6 +22,7 @@ class Log {
         id,
         version: versions[id - 1] ?? versions[0]!,
         voters: () => nodes,
+        hashOf: reply => crc32c(reply),
         announce: note => this.#said.push(note),
         log: (_, text) => this.logged.push(`${id}: ${text}`),
         commandAt: index => `command ${index}`,

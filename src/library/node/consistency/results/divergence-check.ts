@@ -57,10 +57,8 @@ export interface DivergenceCheckHost {
   commandAt(index: LogIndex): string;
   /** Called if a node with another version has a different result. `what` describes the commands. */
   versionsDiffer?(node: NodeId, version: number, what: () => string): void;
-  /** The way in which the cluster's format compares results. */
-  scheme?(): Scheme;
-  /** The checksum for a scheme that ignores the order. */
-  hashOf?(reply: Uint8Array): number;
+  /** The checksum of a result, which ignores the order of its fields and the wording of a refusal. */
+  hashOf(reply: Uint8Array): number;
   /** Reports that these nodes have another result. An outvoted node stops at once unless this returns true. */
   resultDiffers?(index: LogIndex, others: readonly NodeId[]): boolean;
   replayChanged?(what: string): void;
@@ -165,27 +163,23 @@ export class DivergenceCheck {
     this.#unmarked += 1;
     if (index <= this.#liveAfter) {
       this.#isComplete = false;
-      const hash = crc32c(withoutWording(reply));
-      this.replay.record(index, hash, this.#host.hashOf?.(reply) ?? hash);
+      this.replay.record(index, crc32c(withoutWording(reply)), this.#host.hashOf(reply));
       return;
     }
     this.replay.skip();
-    if (this.#current.size === 0) this.#current = this.#newWindow(this.#host.scheme?.());
-    const { indexes, hashes, ignoresWording, ignoresOrder } = this.#current.answers;
+    if (this.#current.size === 0) this.#current = this.#newWindow();
+    const { indexes, hashes } = this.#current.answers;
     indexes.push(index);
-    if (ignoresOrder) hashes.push(this.#host.hashOf!(reply));
-    else hashes.push(crc32c(ignoresWording ? withoutWording(reply) : reply));
+    hashes.push(this.#host.hashOf(reply));
     this.#changes += 1;
     // Bounds memory use when no leader has proposed a mark for a long time.
     if (hashes.length > 2 * WINDOW_COMMANDS_MAX) this.#endCurrent(0);
   }
 
-  /** apply() has crashed, and the state will be rebuilt. The wording of such an error depends on the release of Node. */
+  /** apply() has crashed, and the state will be rebuilt. */
   recordCrash(index: LogIndex, reply: Uint8Array): void {
     this.replay.crashed(index);
-    const { size, answers } = this.#current;
-    if (size === 0 ? this.#host.scheme?.().ignoresWording : answers.ignoresWording)
-      this.recordResult(index, reply);
+    this.recordResult(index, reply);
     this.replayingUpTo(index);
   }
 
@@ -247,9 +241,10 @@ export class DivergenceCheck {
     );
   }
 
-  #newWindow(scheme: Scheme = {}): ChecksumWindow {
+  #newWindow(): ChecksumWindow {
     return new ChecksumWindow({
-      ...scheme,
+      ignoresWording: true,
+      ignoresOrder: true,
       version: this.#host.version,
       since: this.#since,
       indexes: [],

@@ -1,4 +1,4 @@
-// The part of the schedule table that upsert() fills. It needs cluster format 6.
+// The part of the schedule table that upsert() fills.
 //
 // Nodes work only on runs that are assigned, and each handler has a bounded number of those. The other due runs wait
 // here, oldest first, so the cost of a command does not depend on the backlog. All indexes are derived from the schedules.

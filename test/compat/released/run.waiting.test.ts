@@ -1,0 +1,51 @@
+// Three launchers of the last release are updated to today's build under writes, with one rollback on the way.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { Launchers, type Member, type Start } from '../../library/run/launchers.ts';
+import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
+
+test.runIf(hasHistory())('kontiki run loses no write', { timeout: 300_000 }, async () => {
+  const flags = ['--release', 'v1'];
+  const older = { flags, cli: await buildReleased(LAST_RELEASE, 'cli/main') };
+  await using cluster = await Launchers.create(3);
+  await cluster.startAll(older);
+  const inService = new Set(cluster.members);
+  const failures: unknown[] = [];
+  const values: number[] = [];
+  const writing = new AbortController();
+  onTestFinished(() => writing.abort());
+  const clients = [0, 1, 2].map(async client => {
+    while (!writing.signal.aborted) {
+      const member = [...inService][client % inService.size]!;
+      await member.call('slow', '20').then(
+        value => values.push(value),
+        error => failures.push(`${error}\n${cluster.logs}`),
+      );
+    }
+  });
+  const deploy = async (member: Member, start: Start) => {
+    // As a load balancer does.
+    inService.delete(member);
+    await pause(300);
+    await member.stop();
+    await member.start(start).ready();
+    inService.add(member);
+  };
+  const first = await cluster.active();
+  await deploy(first, { flags });
+  await deploy(first, older);
+  for (const member of cluster.members) await deploy(member, { flags });
+  await expect
+    .poll(() => readFileSync(join(first.dataDir, 'identity'), 'utf8'), { timeout: 60_000 })
+    .toContain(`format ${WIRE_VERSION}\n`);
+  writing.abort();
+  await Promise.all(clients);
+  expect(failures).toEqual([]);
+  expect(values.length).toBeGreaterThan(50);
+  expect(values.toSorted((a, b) => a - b)).toEqual(values.map((_, i) => i + 1));
+  expect(await first.call('get', 'slow')).toBe(values.length);
+});

@@ -103,6 +103,13 @@ describe.skipIf(!hasOpenssl())('clients over TLS', () => {
     await expect(clientOf(secure.replace('https:', 'http:')).get('k')).rejects.toThrow();
   });
 
+  test('serverName may be an IP address', async () => {
+    const { secure } = await serve(authority.issue('tunnelled', ['127.0.0.9']));
+    await clientOf(secure, { ca, serverName: '127.0.0.9' }).put('k', 'v');
+    const other = clientOf(secure, { ca, serverName: '127.0.0.8' }).get('k');
+    await expect(other).rejects.toThrow("the server's certificate does not name this host");
+  });
+
   test('http and https share a port, and a silent connection does not delay the stop', async () => {
     const [port] = await freePorts(1);
     const urls = [`https://127.0.0.1:${port}`, `http://127.0.0.1:${port}`];
@@ -231,7 +238,9 @@ describe.skipIf(!hasOpenssl())('clients over TLS', () => {
     const { secure } = await serve({ ...served, caFile: authority.certFile });
     const { cert, key } = pemOf(own);
     const credentials = { rootCertificate: ca, certChain: cert, privateKey: key };
-    const client = new Etcd3({ hosts: [secure], credentials });
+    // Without a name, grpc-js sends the IP address as the server name, which Node refuses.
+    const grpcOptions = { 'grpc.ssl_target_name_override': 'localhost' };
+    const client = new Etcd3({ hosts: [secure], credentials, grpcOptions });
     closing.push(() => client.close());
     const watcher = await client.watch().key('k').create();
     const seen = new Promise(resolve => watcher.once('put', kv => resolve(kv.value.toString())));

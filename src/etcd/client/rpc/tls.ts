@@ -1,7 +1,12 @@
 // Connections to https endpoints.
 
 import { isIP, Socket } from 'node:net';
-import { connect, type SecureContextOptions } from 'node:tls';
+import {
+  type ConnectionOptions,
+  checkServerIdentity,
+  connect,
+  type SecureContextOptions,
+} from 'node:tls';
 import { normalizePem } from '../../../core/tls/pem.ts';
 import { trustedAuthorities } from '../../../core/tls/trust.ts';
 import type { ChannelOptions } from '../../grpc/options.ts';
@@ -26,7 +31,6 @@ export function secureChannel(tls: ClientTls): ChannelOptions {
     connectEvent: 'secureConnect',
     connect({ host, port }) {
       const { ca, cert, key, serverName } = tls;
-      const name = serverName ?? (isIP(host) === 0 ? host : undefined);
       try {
         return connect({
           host,
@@ -34,7 +38,7 @@ export function secureChannel(tls: ClientTls): ChannelOptions {
           cert: normalized(cert),
           key: normalized(key),
           ca: ca ? trustedAuthorities([ca].flat().map(normalizePem)) : undefined,
-          ...(name === undefined ? {} : { servername: name }),
+          ...expectedName(serverName ?? host),
           minVersion: 'TLSv1.2',
           ALPNProtocols: ['h2'],
         });
@@ -43,6 +47,12 @@ export function secureChannel(tls: ClientTls): ChannelOptions {
       }
     },
   };
+}
+
+/** An IP address is only checked against the certificate, because Node refuses to send one as the server name (SNI). */
+function expectedName(name: string): ConnectionOptions {
+  if (isIP(name) === 0) return { servername: name };
+  return { checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate) };
 }
 
 /** Normalizes a PEM text or an array of them, and leaves Node's other forms as they are. */

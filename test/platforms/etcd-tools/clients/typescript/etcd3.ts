@@ -26,6 +26,8 @@ export class NpmEtcd3 implements TriedClient {
         certChain: readFileSync(certFile),
         privateKey: readFileSync(keyFile),
       },
+      // Without a name, grpc-js sends the IP address as the server name, which Node refuses.
+      grpcOptions: { 'grpc.ssl_target_name_override': 'localhost' },
       defaultCallOptions: ({ isStream }) => (isStream ? {} : { deadline: Date.now() + CALL_MS }),
     });
   }

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { Sandbox } from '../compat/programs/sandbox.ts';
 import { startMinio } from '../support/minio.ts';
-import { hasProgram, hasSqlite } from '../support/requirements.ts';
+import { hasProgram } from '../support/requirements.ts';
 
 const ROWS = 500_000;
 const PROGRAM = `
@@ -29,7 +29,7 @@ const PROGRAM = `
   await node.close();
   console.log(JSON.stringify({ rows, megabytes: Math.round(process.resourceUsage().maxRSS * 1024 / 1e6) }));`;
 
-test.runIf(hasSqlite() && hasProgram('minio'))(
+test.runIf(hasProgram('minio'))(
   'a backup and a restore of 2 GB stay below 400 MB',
   { timeout: 1_800_000 },
   async () => {

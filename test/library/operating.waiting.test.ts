@@ -12,7 +12,6 @@ import { runHere } from '../cli/program.ts';
 import { Authority, hasOpenssl } from '../support/certificates.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
-import { hasSqlite } from '../support/requirements.ts';
 
 const OLD = 'the old secret of the members';
 const NEW = 'the new secret of the members';
@@ -129,7 +128,7 @@ describe('nodes with disks', { timeout: 180_000 }, () => {
     expect(await service.values(ALL)).toEqual(['first']);
   });
 
-  test.runIf(hasSqlite()).each([
+  test.each([
     ['sqliteDatabase', () => sqliteDatabase()],
     [
       'sqliteMachine',
@@ -151,7 +150,7 @@ describe('nodes with disks', { timeout: 180_000 }, () => {
   });
 
   test('KONTIKI_RECOVER_FROM reports, recovers once, and spares an old copy of the volume', async () => {
-    const service = await Service.of(3, () => (hasSqlite() ? { machine: sqliteDatabase() } : {}));
+    const service = await Service.of(3, () => ({ machine: sqliteDatabase() }));
     const old = service.nodes[0]!.cluster;
     await expect(
       service.start([0], { KONTIKI_RECOVER_FROM: `${service.peers[0]}:${old}` }),

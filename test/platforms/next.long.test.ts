@@ -10,7 +10,6 @@ import { installIn } from '../library/sqlite/orms/packages.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 import { sampledInCi } from '../support/proof.ts';
-import { hasSqlite } from '../support/requirements.ts';
 import { Script } from './frameworks/application.ts';
 
 /** The release whose Turbopack drops an import from the update of a `for` loop that ends with `return`. */
@@ -40,7 +39,7 @@ const FILES = {
     }`,
 };
 
-describe.runIf(hasSqlite())('a Next.js application with a disk', { timeout: 300_000 }, () => {
+describe('a Next.js application with a disk', { timeout: 300_000 }, () => {
   let folder: string;
 
   beforeAll(async () => {

@@ -31,6 +31,13 @@ test.each([
   expect([status, stderr]).toEqual([1, expect.stringContaining(ADVICE)]);
 });
 
+test('kontiki/sqlite asks for a newer Node if node:sqlite lacks a method', () => {
+  const program = `delete require('node:sqlite').DatabaseSync.prototype.serialize;
+    require('kontiki/sqlite').sqliteDatabase();`;
+  expect(runWith({ node: '24.16.0' }, '-e', program).stderr).toContain(ADVICE);
+  expect(runWith({ bun: '1.5.0' }, '-e', program).stderr).toContain('which this runtime lacks');
+});
+
 test('kontiki run says that the application can keep its Node', () => {
   const { stderr } = runWith({ node: '24.16.0' }, 'dist/cli/main.js', 'run');
   expect(stderr).toContain('The application can keep its own Node');

@@ -10,12 +10,7 @@ import { freePorts, removeDirectory, temporaryDirectory } from '../support/proce
 
 const dir = temporaryDirectory();
 const [port] = await freePorts(1);
-const isKnown = (flag: string) => process.allowedNodeEnvironmentFlags.has(flag);
-const READ_ONLY = [
-  isKnown('--permission') ? '--permission' : '--experimental-permission',
-  '--allow-fs-read=*',
-  ...['--allow-net'].filter(isKnown),
-];
+const READ_ONLY = ['--permission', '--allow-fs-read=*', '--allow-net'];
 const WITH_WORKERS = [...READ_ONLY, '--allow-worker'];
 
 afterAll(() => removeDirectory(dir));
@@ -30,12 +25,6 @@ function run(program: string, flags: readonly string[], env: NodeJS.ProcessEnv =
   });
   return stdout || stderr;
 }
-
-/** Earlier releases of Node allow it. */
-const deniesFsync = () =>
-  run("import fs from 'node:fs'; fs.fsyncSync(fs.openSync('main.mjs'));", READ_ONLY).includes(
-    'ERR_ACCESS_DENIED',
-  );
 
 const service = (options: string) => `
   import * as kontiki from '${pathToFileURL(resolve('dist/node/index.js'))}';
@@ -96,7 +85,7 @@ test.each([[[]], [['--allow-child-process', '--allow-addons']]])(
   more => {
     const flags = [...READ_ONLY, '--allow-fs-write=*', ...more];
     const said = run(service("storage: fileStorage('data')"), flags);
-    expect(said).toMatch(deniesFsync() ? /^STORAGE_DENIED .*permission model.*fsync/ : /^written/);
+    expect(said).toMatch(/^STORAGE_DENIED .*permission model.*fsync/);
   },
 );
 

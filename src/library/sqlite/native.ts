@@ -1,7 +1,8 @@
-// Loads `node:sqlite` when it is first needed, so that older Nodes can import this package. The types are declared here
-// because those of Node 20 lack the module.
+// The part of `node:sqlite` that Kontiki uses. It is loaded when it is first needed, because bundlers and other runtimes
+// may lack it.
 
 import { invalid } from '../../core/base/check-options.ts';
+import { nodeVersionProblem } from '../../core/base/system-node-version.ts';
 import type { Row, SqlParameters, SqlValue } from './database.ts';
 
 export interface NativeStatement {
@@ -13,7 +14,7 @@ export interface NativeStatement {
   columns(): { name: string; type: string | null }[];
   setReturnArrays(enabled: boolean): void;
   setReadBigInts(enabled: boolean): void;
-  /** Missing in Node 24.16. */
+  /** Missing in Node 26.1. */
   close?(): void;
 }
 
@@ -63,11 +64,12 @@ interface NativeModule {
 let loaded: NativeModule | undefined;
 
 export function sqlite(): NativeModule {
-  loaded ??= { ...(process.getBuiltinModule?.('node:sqlite') as NativeModule) };
+  loaded ??= { ...(process.getBuiltinModule('node:sqlite') as NativeModule) };
   const { setAuthorizer, serialize } = loaded.DatabaseSync?.prototype ?? {};
   if (setAuthorizer !== undefined && serialize !== undefined) return loaded;
   throw invalid(
-    `kontiki/sqlite needs the node:sqlite of Node 24.16, 26.1 or newer, but this is Node ${process.versions.node}. objectMachine() works on every supported Node.`,
+    nodeVersionProblem() ??
+      'kontiki/sqlite needs the node:sqlite of Node 26, which this runtime lacks. Run it on Node, or use objectMachine().',
   );
 }
 
@@ -83,7 +85,7 @@ export function closeStatement(statement: NativeStatement, bytes: number): void 
 let hasStaleColumns: boolean | undefined;
 
 /**
- * In Node 24.16, all() counts the columns before SQLite prepares the statement again for a changed schema. So `SELECT *`
+ * In Node 26.1, all() counts the columns before SQLite prepares the statement again for a changed schema. So `SELECT *`
  * would depend on what a node has cached. iterate() is right there, but slower.
  */
 export function allRows(statement: NativeStatement, parameters: SqlParameters): Row[] {

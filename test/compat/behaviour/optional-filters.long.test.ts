@@ -5,11 +5,10 @@ import { expect, test } from 'vitest';
 import { libsqlHandler } from '../../../src/library/sqlite/index.ts';
 import { memoryCluster } from '../../library/sqlite/database.ts';
 import { SCHEMA, serve, TOKEN } from '../../library/sqlite/libsql/serve.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 
 const FILTER = 'WHERE (:email IS NULL OR email = :email) AND (:id IS NULL OR id = :id)';
 
-test.runIf(hasSqlite())('only a write is refused for a missing and an unused name', async () => {
+test('only a write is refused for a missing and an unused name', async () => {
   const { cluster } = await memoryCluster();
   const url = await serve(libsqlHandler(cluster.node(1), { token: TOKEN }));
   const client = createClient({ url, authToken: TOKEN });

@@ -3,7 +3,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { database, type RequestOptions, withRequest } from '../../../src/library/sqlite/index.ts';
 import { virtualCluster } from '../../library/sqlite/virtual-cluster.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 
 const REFUSED = 'OVERLOADED not-applied';
 
@@ -34,7 +33,7 @@ async function setUp() {
   return { clock, wait, node, run, read, write, request, load };
 }
 
-describe.runIf(hasSqlite())('an overloaded node', { timeout: 60_000 }, () => {
+describe('an overloaded node', { timeout: 60_000 }, () => {
   test('finishes a job of many items, and meanwhile refuses new requests only', async () => {
     const { wait, run, read, request, load } = await setUp();
     const busy = load(2000);

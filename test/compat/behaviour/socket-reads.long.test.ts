@@ -7,7 +7,6 @@ import { queryOf } from '../../../src/library/sqlite/engine/query.ts';
 import { libsqlHandler, reports } from '../../../src/library/sqlite/index.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { ReportProcesses } from '../../../src/library/sqlite/storage/report-processes.ts';
-import { HAS_SQLITE } from '../../library/sqlite/bank.ts';
 import { fileCluster } from '../../library/sqlite/database.ts';
 import { serve, TOKEN } from '../../library/sqlite/libsql/serve.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
@@ -27,7 +26,7 @@ async function setUp(schema: string) {
   return { db: cluster.db(1), rowsOf };
 }
 
-describe.runIf(HAS_SQLITE)('the child process for reads', { timeout: 60_000 }, () => {
+describe('the child process for reads', { timeout: 60_000 }, () => {
   test('keeps its connection, and holds no snapshot between reads', async () => {
     const directory = temporaryDirectory();
     const path = join(directory, 'test.sqlite');

@@ -7,7 +7,6 @@ import * as present from '../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { seedRange } from '../../support/proof.ts';
 import { buildReleased, hasHistory, type Released } from '../../support/released.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 import {
   type Migration,
@@ -46,7 +45,7 @@ async function open(commit?: Released) {
   };
 }
 
-test.runIf(hasSqlite() && hasHistory()).each(seedsIn(seedRange({ ci: '1', proof: '1-4' })))(
+test.runIf(hasHistory()).each(seedsIn(seedRange({ ci: '1', proof: '1-4' })))(
   "a migration that had SQLite's result in a release still has it, with seed %i",
   { timeout: 120_000 },
   async seed => {

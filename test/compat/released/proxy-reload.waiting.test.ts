@@ -6,7 +6,6 @@ import { connect, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../support/process-ports.ts';
 import { pause } from '../../support/process-wait.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { Sandbox } from '../programs/sandbox.ts';
 
 const NODE = `
@@ -33,50 +32,46 @@ const NODE = `
     console.log(name, 'ends:', outcome);
   }`;
 
-test.runIf(hasSqlite())(
-  'an announced hold survives the reload of the proxies, and ends after the crash of its node',
-  async () => {
-    await using sandbox = new Sandbox();
-    sandbox.write('node.mjs', NODE);
-    const ports = await freePorts(6);
-    const sockets: Socket[] = [];
-    const forward = (from: Socket, to: Socket) =>
-      sockets.push(
-        from
-          .on('error', () => {})
-          .on('close', () => to.destroy())
-          .pipe(to),
-      );
-    for (const i of [0, 1, 2]) {
-      const proxy = createServer(client => {
-        const server = connect(ports[3 + i]!, '127.0.0.1');
-        forward(client, server);
-        forward(server, client);
-      });
-      onTestFinished(() => void proxy.close());
-      await once(proxy.listen(ports[i], '127.0.0.1'), 'listening');
-    }
-    const at = (i: number) => `127.0.0.1:${ports[i]}`;
-    const peers = { 1: at(0), 2: at(1), 3: at(2) };
-    const nodes = [1, 2, 3].map(id =>
-      sandbox.start('node.mjs', [JSON.stringify({ id, peers, listen: at(2 + id) })]),
+test('an announced hold survives the reload of the proxies, and ends after the crash of its node', async () => {
+  await using sandbox = new Sandbox();
+  sandbox.write('node.mjs', NODE);
+  const ports = await freePorts(6);
+  const sockets: Socket[] = [];
+  const forward = (from: Socket, to: Socket) =>
+    sockets.push(
+      from
+        .on('error', () => {})
+        .on('close', () => to.destroy())
+        .pipe(to),
     );
-    await Promise.all(nodes.map(node => node.says(/is (leader|follower)/)));
-    const [holder, other] = nodes.filter(({ output }) => output.includes('is follower'));
+  for (const i of [0, 1, 2]) {
+    const proxy = createServer(client => {
+      const server = connect(ports[3 + i]!, '127.0.0.1');
+      forward(client, server);
+      forward(server, client);
+    });
+    onTestFinished(() => void proxy.close());
+    await once(proxy.listen(ports[i], '127.0.0.1'), 'listening');
+  }
+  const at = (i: number) => `127.0.0.1:${ports[i]}`;
+  const peers = { 1: at(0), 2: at(1), 3: at(2) };
+  const nodes = [1, 2, 3].map(id =>
+    sandbox.start('node.mjs', [JSON.stringify({ id, peers, listen: at(2 + id) })]),
+  );
+  await Promise.all(nodes.map(node => node.says(/is (leader|follower)/)));
+  const [holder, other] = nodes.filter(({ output }) => output.includes('is follower'));
 
-    holder!.type('slow 3000\n');
-    await holder!.says('slow blocks');
-    await pause(200);
-    for (const socket of sockets.splice(0)) socket.destroy();
-    await holder!.says('slow ends');
-    expect(holder!.output).toContain('slow ends: ok');
+  holder!.type('slow 3000\n');
+  await holder!.says('slow blocks');
+  await pause(200);
+  for (const socket of sockets.splice(0)) socket.destroy();
+  await holder!.says('slow ends');
+  expect(holder!.output).toContain('slow ends: ok');
 
-    holder!.type('endless 600000\n');
-    await holder!.says('endless blocks');
-    await holder!.kill();
-    other!.type('next 0\n');
-    await other!.says('next ends');
-    expect(other!.output).toContain('next ends: ok');
-  },
-  180_000,
-);
+  holder!.type('endless 600000\n');
+  await holder!.says('endless blocks');
+  await holder!.kill();
+  other!.type('next 0\n');
+  await other!.says('next ends');
+  expect(other!.output).toContain('next ends: ok');
+}, 180_000);

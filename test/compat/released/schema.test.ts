@@ -11,7 +11,6 @@ import {
 import { kontikiDialect } from '../../../src/library/sqlite/kysely.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { memoryCluster } from '../../library/sqlite/database.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 
 const OFF = 'PRAGMA foreign_keys = OFF';
 const ON = 'PRAGMA foreign_keys = ON';
@@ -33,7 +32,7 @@ async function open() {
   return { cluster, db, log, children, connect };
 }
 
-describe.runIf(hasSqlite())('foreign keys within withMigrationLock()', () => {
+describe('foreign keys within withMigrationLock()', () => {
   test.each(['execute', 'executeMultiple'] as const)(
     "the lock's client keeps the OFF of its %s() when another client sends ON",
     async method => {
@@ -74,7 +73,7 @@ describe.runIf(hasSqlite())('foreign keys within withMigrationLock()', () => {
   });
 });
 
-test.runIf(hasSqlite())('a rebuild that changes all ids warns of each lost child row', async () => {
+test('a rebuild that changes all ids warns of each lost child row', async () => {
   const { db, log, children } = await open();
   await db.exec(`CREATE TABLE next (id INTEGER PRIMARY KEY, name TEXT);
     INSERT INTO next SELECT id + 10, name FROM plans; DROP TABLE plans; ALTER TABLE next RENAME TO plans`);
@@ -110,7 +109,7 @@ const QUERIES = [
   "SELECT name FROM (SELECT 1 AS window, 'a' AS left) LEFT JOIN sqlite_master ON name < left OR 0 WHERE window",
 ];
 
-describe.runIf(hasSqlite())("hiding the node's table changes nothing else", () => {
+describe("hiding the node's table changes nothing else", () => {
   test('Kysely and libsqlClient() get the rows and names of a plain SQLite', async () => {
     const { cluster } = await open();
     const kysely = new Kysely({ dialect: kontikiDialect(cluster) });

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { freePorts } from '../../support/process-ports.ts';
 import { onQuietMachine } from '../../support/proof.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { Sandbox } from '../programs/sandbox.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
@@ -44,7 +43,7 @@ const HOLDERS = {
     }`,
 };
 
-test.runIf(hasSqlite()).concurrent.each(Object.entries(HOLDERS))(
+test.concurrent.each(Object.entries(HOLDERS))(
   'a service with %s closes within the grace period, and its backup has each write',
   async (name, holder) => {
     sandbox.write(
@@ -174,7 +173,7 @@ test.concurrent('a short round of long-elected work gets its second lock', async
   await sandbox.start('payments.mjs').says('booked');
 });
 
-test.runIf(hasSqlite()).concurrent.each([
+test.concurrent.each([
   ['no handler', ''],
   ['a handler that exits', "process.on('SIGTERM', () => process.exit());"],
 ])('a migration of a service with %s finishes', async (name, handler) => {

@@ -16,7 +16,6 @@ import {
   sqliteMachine,
 } from '../../../src/library/sqlite/index.ts';
 import { freePorts } from '../../support/process-ports.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { Sample } from '../../support/stored/samples.ts';
 
 const migrations = [
@@ -26,32 +25,29 @@ const migrations = [
 const deposit = (db: Database, { cents }: { cents: number }) =>
   db.prepare('INSERT INTO deposits (cents) VALUES (?)').run(cents).lastInsertRowid;
 
-test.skipIf(!hasSqlite()).each(['data', 'backups'])(
-  'the %s of a node with SQLite opens whole',
-  async from => {
-    using sample = new Sample('sqlite-1', 'library');
-    const store = backupDirectory(join(sample.directory, 'backups'));
-    const files = readdirSync(join(sample.directory, 'backups'));
-    const name = files.find(file => !file.startsWith('.'))!;
-    await using node = await createNode({
-      ...{ id: 1, peers: { 1: `127.0.0.1:${(await freePorts(1))[0]}` }, transport: tcpTransport() },
-      storage: fileStorage(join(sample.directory, from === 'data' ? 'data' : 'empty')),
-      machine: sqliteMachine({ migrations, commands: { deposit } }),
-      ...(from === 'backups' && { backups: { store, restoreFrom: name } }),
-    });
-    await node.ready;
-    expect(await node.propose({ type: 'deposit', cents: 5 }, { key: 'first' })).toBe(1);
-    expect(await node.propose({ type: 'deposit', cents: 7 }, { key: 'second' })).toBe(3);
-    const rows = await node.read(({ db }) => db.prepare('SELECT * FROM deposits').all());
-    expect(rows).toEqual([5, 6, 7].map(cents => ({ cents, note: null })));
-    expect(await node.map('settings').get('currency')).toBe('EUR');
-    expect(await node.schedules.list()).toMatchObject([{ name: 'reminder', handler: 'mail' }]);
-    expect(await node.locks.list()).toMatchObject(from === 'data' ? [{ name: 'held' }] : []);
-  },
-);
+test.each(['data', 'backups'])('the %s of a node with SQLite opens whole', async from => {
+  using sample = new Sample('sqlite-1', 'library');
+  const store = backupDirectory(join(sample.directory, 'backups'));
+  const files = readdirSync(join(sample.directory, 'backups'));
+  const name = files.find(file => !file.startsWith('.'))!;
+  await using node = await createNode({
+    ...{ id: 1, peers: { 1: `127.0.0.1:${(await freePorts(1))[0]}` }, transport: tcpTransport() },
+    storage: fileStorage(join(sample.directory, from === 'data' ? 'data' : 'empty')),
+    machine: sqliteMachine({ migrations, commands: { deposit } }),
+    ...(from === 'backups' && { backups: { store, restoreFrom: name } }),
+  });
+  await node.ready;
+  expect(await node.propose({ type: 'deposit', cents: 5 }, { key: 'first' })).toBe(1);
+  expect(await node.propose({ type: 'deposit', cents: 7 }, { key: 'second' })).toBe(3);
+  const rows = await node.read(({ db }) => db.prepare('SELECT * FROM deposits').all());
+  expect(rows).toEqual([5, 6, 7].map(cents => ({ cents, note: null })));
+  expect(await node.map('settings').get('currency')).toBe('EUR');
+  expect(await node.schedules.list()).toMatchObject([{ name: 'reminder', handler: 'mail' }]);
+  expect(await node.locks.list()).toMatchObject(from === 'data' ? [{ name: 'held' }] : []);
+});
 
 // This node was killed within an announced hold of ten minutes. Its log has random numbers, a failed statement and a rebuild.
-test.skipIf(!hasSqlite()).each(['data', 'log', 'backups'])(
+test.each(['data', 'log', 'backups'])(
   'the %s of a node with sqliteDatabase() opens whole',
   async from => {
     using sample = new Sample('sqlite-database-1', 'library');
@@ -79,7 +75,7 @@ test.skipIf(!hasSqlite()).each(['data', 'log', 'backups'])(
 );
 
 // Its log has a rebuild with deferred keys, and a statement that would pick another row in cluster format 8.
-test.skipIf(!hasSqlite())('a log of sqliteDatabase() in cluster format 9 replays', async () => {
+test('a log of sqliteDatabase() in cluster format 9 replays', async () => {
   using sample = new Sample('sqlite-database-2', 'library');
   await using node = await createNode({
     id: 1,

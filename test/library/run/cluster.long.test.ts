@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { kontiki, Launchers, type Member, type Start, until } from './launchers.ts';
 
 const release = (name: string, env: Start['env'] = {}): Start => ({
@@ -39,7 +38,7 @@ const counterIn = (path: string) =>
       .get(),
   );
 
-describe.runIf(hasSqlite())('three launchers', { timeout: 180_000 }, () => {
+describe('three launchers', { timeout: 180_000 }, () => {
   test('a rolling deploy with a migration fails no request, and starts the application at most twice', async () => {
     await using cluster = await Launchers.start(3, () => release('v1'));
     const first = await cluster.active();

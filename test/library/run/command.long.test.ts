@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { freePorts } from '../../support/process-ports.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { APP, isAlive, kontiki, Launchers, type Member, type Start, until } from './launchers.ts';
 
 async function lone(start: Start = {}) {
@@ -48,7 +47,7 @@ const keptBy = ({ file }: Member, prefix: string) =>
       name.startsWith(prefix) && name.endsWith('.db') ? join(`${file}.kontiki`, name) : [],
     );
 
-describe.runIf(hasSqlite()).concurrent('kontiki run', { timeout: 120_000 }, () => {
+describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   test('rules 2 and 4: the application makes its own file, on loopback and without the secret', async () => {
     const env = {
       KONTIKI_SECRET: 'the-secret-of-the-peers',

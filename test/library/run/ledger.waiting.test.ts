@@ -15,7 +15,6 @@ import {
 } from '../../../src/verify/check/index.ts';
 import { Dice } from '../../support/dice.ts';
 import { IS_PROOF } from '../../support/proof.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { Launchers, type Member, type Start, until } from './launchers.ts';
 
 type Input = CounterInput & { readonly name: string };
@@ -142,18 +141,14 @@ async function verdictAfter(faults: readonly string[], start: Start): Promise<st
   }).verdict;
 }
 
-describe.runIf(hasSqlite())(
-  'a ledger under kontiki run',
-  { timeout: IS_PROOF ? 1_800_000 : 300_000 },
-  () => {
-    test('is linearizable', async () => {
-      const faults = Array.from({ length: IS_PROOF ? 3 : 1 }, () => Object.keys(FAULTS)).flat();
-      expect(await verdictAfter(faults, GOOD)).toBe('legal');
-    });
+describe('a ledger under kontiki run', { timeout: IS_PROOF ? 1_800_000 : 300_000 }, () => {
+  test('is linearizable', async () => {
+    const faults = Array.from({ length: IS_PROOF ? 3 : 1 }, () => Object.keys(FAULTS)).flat();
+    expect(await verdictAfter(faults, GOOD)).toBe('legal');
+  });
 
-    test('is not without the gate', async () => {
-      const env = { NODE_OPTIONS: `--import ${join(import.meta.dirname, 'without-gate.mjs')}` };
-      expect(await verdictAfter(['a partition'], { ...GOOD, env })).toBe('illegal');
-    });
-  },
-);
+  test('is not without the gate', async () => {
+    const env = { NODE_OPTIONS: `--import ${join(import.meta.dirname, 'without-gate.mjs')}` };
+    expect(await verdictAfter(['a partition'], { ...GOOD, env })).toBe('illegal');
+  });
+});

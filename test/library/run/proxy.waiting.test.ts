@@ -13,7 +13,6 @@ import type { Route } from '../../../src/library/run/launcher/route.ts';
 import { FORWARDED } from '../../../src/library/run/proxy/headers.ts';
 import { type HoldLimits, ProxyServer } from '../../../src/library/run/proxy/proxy.ts';
 import { freePorts } from '../../support/process-ports.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 
 const HOST = '127.0.0.1';
 /** Long enough for a wrong answer to arrive. A slow machine can only make such a test pass. */
@@ -107,7 +106,7 @@ const hashing: http.RequestListener = async (request, response) =>
 const isPending = (work: Promise<unknown>) =>
   Promise.race([work.then(() => false), pause(QUIET_MS, true)]);
 
-describe.runIf(hasSqlite()).each(['active', 'standby'] as const)('through the %s node', entry => {
+describe.each(['active', 'standby'] as const)('through the %s node', entry => {
   test('the head and each piece of an event stream wait for the gate', async () => {
     const { application, gate, local, ...nodes } = await setUp(() => {});
     gate.close();
@@ -345,7 +344,7 @@ describe.runIf(hasSqlite()).each(['active', 'standby'] as const)('through the %s
   });
 });
 
-describe.runIf(hasSqlite())('the proxy', () => {
+describe('the proxy', () => {
   test('reuses a connection to the application only for a moment', async () => {
     const { seen, active } = await setUp();
     await send(active.port);

@@ -7,7 +7,6 @@ import { Deposed, PageWriter, type Part } from '../../../src/library/run/state/p
 import { RunState } from '../../../src/library/run/state/run-state.ts';
 import { database } from '../../../src/library/sqlite/index.ts';
 import { giveCrashHints } from '../../support/crash-hints.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { type Machine, START_MS, VirtualLaunchers } from './virtual-launchers.ts';
 
 const NEVER = new AbortController().signal;
@@ -34,7 +33,7 @@ const healthOf = (world: VirtualLaunchers, { id }: Machine) => world.cluster.nod
 const counterOf = async (world: VirtualLaunchers) =>
   world.run(world.call(await world.serving(), 'get'));
 
-describe.runIf(hasSqlite())('the pages', () => {
+describe('the pages', () => {
   async function* batch(...parts: (readonly number[])[]): AsyncGenerator<Part> {
     for (const [i, [number, value, pageCount]] of parts.entries()) {
       const bytes = Buffer.alloc(512);
@@ -112,7 +111,7 @@ describe.runIf(hasSqlite())('the pages', () => {
   });
 });
 
-describe.runIf(hasSqlite())('an epoch', () => {
+describe('an epoch', () => {
   test('rules 3 and 4: a start that is not ready in time leaves no trace, and another node tries', async () => {
     await using world = await serving();
     await world.deploy(world.standbys[0]!, 'slow');
@@ -189,7 +188,7 @@ describe.runIf(hasSqlite())('an epoch', () => {
   });
 });
 
-describe.runIf(hasSqlite())('the succession', () => {
+describe('the succession', () => {
   test("the next start begins within a second of the launcher's death", async () => {
     await using world = await serving();
     await world.until(() => world.cluster.node(world.active!.id).isLeader);
@@ -302,25 +301,22 @@ describe.runIf(hasSqlite())('the succession', () => {
   });
 });
 
-test.runIf(hasSqlite())(
-  'every node reports a member that alone lacks the backup location',
-  async () => {
-    await using world = await started(3, ({ machines }) => {
-      for (const machine of machines) machine.hasBackups = machine.id !== 2;
-    });
-    const details = () =>
-      world.machines.flatMap(one => launcherOf(one).problems.map(({ detail }) => detail));
-    await world.serving();
-    const naming = (name: string) => expect.stringContaining(`while ${name} is active`);
-    expect(details()).toEqual(['node 2', hostname(), 'node 2'].map(naming));
-    expect(healthOf(world, world.machines[0]!).verdict).toBe('degraded');
-    await world.deploy(Object.assign(world.machines[1]!, { hasBackups: true }), 'v1');
-    await world.clock.advance(5000);
-    expect(details()).toEqual([]);
-  },
-);
+test('every node reports a member that alone lacks the backup location', async () => {
+  await using world = await started(3, ({ machines }) => {
+    for (const machine of machines) machine.hasBackups = machine.id !== 2;
+  });
+  const details = () =>
+    world.machines.flatMap(one => launcherOf(one).problems.map(({ detail }) => detail));
+  await world.serving();
+  const naming = (name: string) => expect.stringContaining(`while ${name} is active`);
+  expect(details()).toEqual(['node 2', hostname(), 'node 2'].map(naming));
+  expect(healthOf(world, world.machines[0]!).verdict).toBe('degraded');
+  await world.deploy(Object.assign(world.machines[1]!, { hasBackups: true }), 'v1');
+  await world.clock.advance(5000);
+  expect(details()).toEqual([]);
+});
 
-describe.runIf(hasSqlite())("the user's file", () => {
+describe("the user's file", () => {
   const waitOf = (machine: Machine) => launcherOf(machine).status.waitsFor;
 
   test('rule 14: a new cluster hears every member, and replicates the file before any start', async () => {

@@ -7,7 +7,6 @@ import { Gate } from '../../../src/library/run/launcher/gate.ts';
 import { checkLinearizable, counterModel } from '../../../src/verify/check/index.ts';
 import { giveCrashHints } from '../../support/crash-hints.ts';
 import { seedRange } from '../../support/proof.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import type { Image } from './model-site.ts';
 import { type Machine, VirtualLaunchers } from './virtual-launchers.ts';
 
@@ -102,7 +101,7 @@ async function simulate(seed: number): Promise<string[]> {
   return violations;
 }
 
-describe.runIf(hasSqlite())('kontiki run in virtual time', () => {
+describe('kontiki run in virtual time', () => {
   test.each(SEEDS)('seed %i', async seed => {
     if (seed % 4 !== 0) giveCrashHints();
     expect(await simulate(seed)).toEqual([]);

@@ -15,7 +15,6 @@ import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { Dice } from '../../support/dice.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { seedRange } from '../../support/proof.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { isAlive, until } from './launchers.ts';
 
 const [FIRST, LAST = FIRST] = seedRange({ ci: '1-4', proof: '1-60' }).split('-').map(Number);
@@ -131,7 +130,7 @@ async function follows(seed: number): Promise<boolean> {
   return (await copy!.equals(path)) && isSound;
 }
 
-describe.runIf(hasSqlite())('the reader of the WAL', () => {
+describe('the reader of the WAL', () => {
   test.each(SEEDS)('rebuilds the file of writers that are killed: seed %i', async seed => {
     expect(await follows(seed)).toBe(true);
   });

@@ -12,7 +12,6 @@ import type { BaseMachine } from '../../../src/library/sqlite/machine/base-machi
 import type { OpenDatabase } from '../../../src/library/sqlite/machine/open-database.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { until } from '../../support/process-wait.ts';
-import { HAS_SQLITE } from './bank.ts';
 import { fileCluster } from './database.ts';
 import { virtualCluster } from './virtual-cluster.ts';
 
@@ -56,7 +55,7 @@ async function probedCluster(onProbe: (id: number) => void) {
   return { clock, cluster, db, run };
 }
 
-describe.runIf(HAS_SQLITE)('a slow statement', { timeout: 180_000 }, () => {
+describe('a slow statement', { timeout: 180_000 }, () => {
   const SLOW = 'INSERT INTO t VALUES (probe())';
 
   test('runs twice with a hold, beside reads, backups, checkpoints and snapshots', async () => {
@@ -144,7 +143,7 @@ describe.runIf(HAS_SQLITE)('a slow statement', { timeout: 180_000 }, () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('large statements', { timeout: 180_000 }, () => {
+describe('large statements', { timeout: 180_000 }, () => {
   test.each([
     ['texts', (i: number) => queryOf(`SELECT ${i} IN (${Array(20_000).fill(1)})`, [], 'none')],
     ['values', (i: number) => queryOf(`SELECT ${i}, length(?)`, [new Uint8Array(2e6)], 'none')],
@@ -207,36 +206,29 @@ describe.runIf(HAS_SQLITE)('large statements', { timeout: 180_000 }, () => {
   });
 });
 
-test.runIf(HAS_SQLITE)(
-  'a batch repeats its earlier transactions only for its first rollback',
-  async () => {
-    let runs = 0;
-    const { db, run } = await probedCluster(id => void (runs += Number(id === 1)));
-    await run(db(1).exec('CREATE TABLE tries (n)'));
-    const runsBeside = async (sql: string) => {
-      runs = 0;
-      const first = db(1).transaction(tx => tx.run('INSERT INTO tries VALUES (probe())'));
-      const refuse = () =>
-        db(1).transaction(tx => tx.run(sql).then(() => Promise.reject(new Error('refused'))));
-      await run(Promise.allSettled([first, ...Array.from({ length: 10 }, refuse)]));
-      return runs;
-    };
-    expect(await runsBeside('SELECT 1')).toBe(2);
-    expect(await runsBeside('INSERT INTO tries VALUES (0)')).toBe(3);
-    expect(await run(db(2).values('SELECT n FROM tries'))).toEqual([[1], [1]]);
-  },
-);
+test('a batch repeats its earlier transactions only for its first rollback', async () => {
+  let runs = 0;
+  const { db, run } = await probedCluster(id => void (runs += Number(id === 1)));
+  await run(db(1).exec('CREATE TABLE tries (n)'));
+  const runsBeside = async (sql: string) => {
+    runs = 0;
+    const first = db(1).transaction(tx => tx.run('INSERT INTO tries VALUES (probe())'));
+    const refuse = () =>
+      db(1).transaction(tx => tx.run(sql).then(() => Promise.reject(new Error('refused'))));
+    await run(Promise.allSettled([first, ...Array.from({ length: 10 }, refuse)]));
+    return runs;
+  };
+  expect(await runsBeside('SELECT 1')).toBe(2);
+  expect(await runsBeside('INSERT INTO tries VALUES (0)')).toBe(3);
+  expect(await run(db(2).values('SELECT n FROM tries'))).toEqual([[1], [1]]);
+});
 
-test.runIf(HAS_SQLITE)(
-  'a cached read gets the columns of a changed table',
-  { timeout: 60_000 },
-  async () => {
-    const db = (await fileCluster({}, [1])).db(1);
-    // The date function selects the connection for reads, which keeps its statements.
-    const row = async () => Object.entries((await db.get('SELECT * FROM t WHERE date()'))!).flat();
-    await db.exec('CREATE TABLE t AS SELECT 2 AS n');
-    expect(await row()).toEqual(['n', 2]);
-    await db.exec('ALTER TABLE t RENAME n TO __proto__; ALTER TABLE t ADD more');
-    expect(await row()).toEqual(['__proto__', 2, 'more', null]);
-  },
-);
+test('a cached read gets the columns of a changed table', { timeout: 60_000 }, async () => {
+  const db = (await fileCluster({}, [1])).db(1);
+  // The date function selects the connection for reads, which keeps its statements.
+  const row = async () => Object.entries((await db.get('SELECT * FROM t WHERE date()'))!).flat();
+  await db.exec('CREATE TABLE t AS SELECT 2 AS n');
+  expect(await row()).toEqual(['n', 2]);
+  await db.exec('ALTER TABLE t RENAME n TO __proto__; ALTER TABLE t ADD more');
+  expect(await row()).toEqual(['__proto__', 2, 'more', null]);
+});

@@ -15,7 +15,7 @@ import {
   checkMachine,
   testCluster,
 } from '../../../src/verify/testing/index.ts';
-import { balances, bank, FIRST, HAS_SQLITE, TRANSFER } from './bank.ts';
+import { balances, bank, FIRST, TRANSFER } from './bank.ts';
 
 const SCHEMA = `
   CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE, made DEFAULT CURRENT_TIMESTAMP);
@@ -52,7 +52,7 @@ async function start() {
   return { cluster, all, exec, everywhere };
 }
 
-describe.skipIf(!HAS_SQLITE)('sqliteMachine()', { timeout: 120_000 }, () => {
+describe('sqliteMachine()', { timeout: 120_000 }, () => {
   test('a 64-bit row id is stored by every kind of call', async () => {
     const { cluster, all, exec, everywhere } = await start();
     const insert = (last: number) => `INSERT INTO t (id) VALUES (123456789012345678${last})`;

@@ -11,7 +11,6 @@ import { Background } from '../../../src/library/sqlite/storage/background.ts';
 import { DATABASE_FILE } from '../../../src/library/sqlite/storage/file-storage.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
-import { HAS_SQLITE } from './bank.ts';
 
 const CONTEXT = { now: 0, random: () => 0 };
 const SCHEMA = `
@@ -64,7 +63,7 @@ function open(hasDrafts = false) {
   };
 }
 
-describe.skipIf(!HAS_SQLITE)('the commits of SQLite', () => {
+describe('the commits of SQLite', () => {
   test('ten seconds of nine reads to one write take about four a second, and each read is current', () => {
     const { batch, read, commits } = open();
     for (let n = 1; n <= 2000; n++) {
@@ -128,7 +127,7 @@ describe.skipIf(!HAS_SQLITE)('the commits of SQLite', () => {
   });
 });
 
-describe.skipIf(!HAS_SQLITE)('a read while a transaction of SQLite is open', () => {
+describe('a read while a transaction of SQLite is open', () => {
   test.each([
     'WITH c AS (SELECT n FROM counter) SELECT n FROM c',
     "/* first */ select n from counter, json_each('[1]')",
@@ -248,32 +247,29 @@ describe.skipIf(!HAS_SQLITE)('a read while a transaction of SQLite is open', () 
   });
 });
 
-test.skipIf(!HAS_SQLITE)(
-  'a command takes three own statements, and one more for each that sets row ids',
-  () => {
-    const { database } = open();
-    const { prototype } = sqlite().DatabaseSync;
-    const statements = Object.getPrototypeOf(
-      new (sqlite().DatabaseSync)(':memory:').prepare('SELECT 1'),
-    ) as NativeStatement;
-    const run = () =>
-      database.command(CONTEXT, () => {
-        database.writable.prepare(INCREMENT).run();
-        database.writable.prepare('INSERT INTO files VALUES (?)').run(1);
-      });
-    run();
-    const calls = (['get', 'all', 'run', 'setReadBigInts', 'setReturnArrays'] as const).map(name =>
-      vi.spyOn(statements, name),
-    );
-    const compiles = (['prepare', 'exec'] as const).map(name => vi.spyOn(prototype, name));
-    run();
-    expect([...calls, ...compiles].map(({ mock }) => mock.calls.length)).toEqual([
-      4, 0, 2, 0, 0, 0, 0,
-    ]);
-  },
-);
+test('a command takes three own statements, and one more for each that sets row ids', () => {
+  const { database } = open();
+  const { prototype } = sqlite().DatabaseSync;
+  const statements = Object.getPrototypeOf(
+    new (sqlite().DatabaseSync)(':memory:').prepare('SELECT 1'),
+  ) as NativeStatement;
+  const run = () =>
+    database.command(CONTEXT, () => {
+      database.writable.prepare(INCREMENT).run();
+      database.writable.prepare('INSERT INTO files VALUES (?)').run(1);
+    });
+  run();
+  const calls = (['get', 'all', 'run', 'setReadBigInts', 'setReturnArrays'] as const).map(name =>
+    vi.spyOn(statements, name),
+  );
+  const compiles = (['prepare', 'exec'] as const).map(name => vi.spyOn(prototype, name));
+  run();
+  expect([...calls, ...compiles].map(({ mock }) => mock.calls.length)).toEqual([
+    4, 0, 2, 0, 0, 0, 0,
+  ]);
+});
 
-test.skipIf(!HAS_SQLITE).each(['command', 'draft'])(
+test.each(['command', 'draft'])(
   'the ranking that a %s has set in vain changes no later command',
   kind => {
     const { database, batch, read } = open(true);

@@ -3,7 +3,6 @@
 import { describe, expect, test } from 'vitest';
 import { database } from '../../../src/library/sqlite/index.ts';
 import { giveCrashHints } from '../../support/crash-hints.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { virtualCluster } from './virtual-cluster.ts';
 
 /** So short that a wait for any timer exceeds the bounds. */
@@ -50,7 +49,7 @@ async function start() {
   };
 }
 
-describe.skipIf(!hasSqlite())('the calls of the other nodes', () => {
+describe('the calls of the other nodes', () => {
   test.each([
     ['leader', null, 10],
     ['leader', {}, 10],
@@ -124,35 +123,29 @@ describe.skipIf(!hasSqlite())('the calls of the other nodes', () => {
   });
 });
 
-test.skipIf(!hasSqlite())(
-  'close() aborts a long transaction and releases its lock, also without hints',
-  async () => {
-    const { clock, cluster, run } = await virtualCluster(ROUND_TRIP_MS / 2);
-    const closing = cluster.node(1);
-    const other = cluster.node(2);
-    await run(cluster.leader());
-    const outcome = database(closing)
-      .transaction(() => new Promise(() => {}), { holdMs: 60_000 })
-      .catch(error => error);
-    await clock.advance(500);
-    await run(closing.close());
-    expect(await outcome).toMatchObject({ code: 'STOPPED', outcome: 'not-applied' });
-    const closedAt = clock.now();
-    expect((await run(database(other).transaction(() => clock.now()))) - closedAt).toBeLessThan(1);
-  },
-);
+test('close() aborts a long transaction and releases its lock, also without hints', async () => {
+  const { clock, cluster, run } = await virtualCluster(ROUND_TRIP_MS / 2);
+  const closing = cluster.node(1);
+  const other = cluster.node(2);
+  await run(cluster.leader());
+  const outcome = database(closing)
+    .transaction(() => new Promise(() => {}), { holdMs: 60_000 })
+    .catch(error => error);
+  await clock.advance(500);
+  await run(closing.close());
+  expect(await outcome).toMatchObject({ code: 'STOPPED', outcome: 'not-applied' });
+  const closedAt = clock.now();
+  expect((await run(database(other).transaction(() => clock.now()))) - closedAt).toBeLessThan(1);
+});
 
-test.skipIf(!hasSqlite())(
-  'a leader behind a rejecting firewall stops reporting isLeader, and cannot commit',
-  async () => {
-    const c = await start();
-    const holder = await c.hold(c.leader);
-    c.cluster.network.isolate(c.leader.id);
-    await c.clock.advance(ROUND_TRIP_MS);
-    expect(c.cluster.nodes.filter(node => node.isLeader)).toEqual([]);
-    holder.commit();
-    await c.run(c.callsMs(c.other));
-    c.cluster.network.healAll();
-    expect(await c.run(holder.outcome)).toBe('LOCK_LOST');
-  },
-);
+test('a leader behind a rejecting firewall stops reporting isLeader, and cannot commit', async () => {
+  const c = await start();
+  const holder = await c.hold(c.leader);
+  c.cluster.network.isolate(c.leader.id);
+  await c.clock.advance(ROUND_TRIP_MS);
+  expect(c.cluster.nodes.filter(node => node.isLeader)).toEqual([]);
+  holder.commit();
+  await c.run(c.callsMs(c.other));
+  c.cluster.network.healAll();
+  expect(await c.run(holder.outcome)).toBe('LOCK_LOST');
+});

@@ -5,7 +5,6 @@ import type { SqlValue } from '../../../src/library/sqlite/database.ts';
 import { plainDate } from '../../../src/library/sqlite/engine/plain-dates.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 
 const CALLS = 20_000;
@@ -41,7 +40,7 @@ function valuesOf(r: Prng): SqlValue[] {
   ]);
 }
 
-test.runIf(hasSqlite()).each(seedsIn(process.env['KONTIKI_SEED'] ?? '1'))(
+test.each(seedsIn(process.env['KONTIKI_SEED'] ?? '1'))(
   "usual dates get SQLite's results, with seed %i",
   seed => {
     const random = Prng.stream(seed, 'dates');

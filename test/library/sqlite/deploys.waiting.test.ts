@@ -9,16 +9,7 @@ import { type Database, sqliteMachine } from '../../../src/library/sqlite/index.
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { testCluster } from '../../../src/verify/testing/index.ts';
 import { until } from '../../support/process-wait.ts';
-import {
-  balances,
-  bank,
-  COMMANDS,
-  FIRST,
-  FileCluster,
-  HAS_SQLITE,
-  SECOND,
-  TRANSFER,
-} from './bank.ts';
+import { balances, bank, COMMANDS, FIRST, FileCluster, SECOND, TRANSFER } from './bank.ts';
 
 /** The bank, whose transfers call this first. */
 const bankWith =
@@ -51,7 +42,7 @@ const balancesOn = (cluster: FileCluster, id: number) =>
       .catch(() => null),
   );
 
-describe.skipIf(!HAS_SQLITE)('a careless release', { timeout: 180_000 }, () => {
+describe('a careless release', { timeout: 180_000 }, () => {
   test.each(['finished', 'undone'])(
     'that needs its new column too early keeps the quorum, and can be %s',
     async end => {

@@ -13,7 +13,6 @@ import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { IS_PROOF } from '../../support/proof.ts';
-import { HAS_SQLITE } from './bank.ts';
 
 const CONTEXT = { now: 0, random: () => 0 };
 const FILL =
@@ -69,7 +68,7 @@ function open(directory = scratch()) {
   };
 }
 
-describe.skipIf(!HAS_SQLITE)('disk space', { timeout: 60_000 }, () => {
+describe('disk space', { timeout: 60_000 }, () => {
   test.each(['shared', 'exclusive'] as const)('the WAL shrinks after a large %s draft', mode => {
     const { db, fill, walBytes, crashed } = open();
     fill(mode);

@@ -9,7 +9,6 @@ import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { seedOfRun } from '../../../src/verify/testing/seeds.ts';
 import { sampledInCi } from '../../support/proof.ts';
-import { HAS_SQLITE } from './bank.ts';
 import { DatabaseCluster, memoryCluster } from './database.ts';
 
 const SCHEMA = `
@@ -159,7 +158,7 @@ function plainKysely(): Kysely<Loose> {
   return new Kysely({ dialect: new SqliteDialect({ database: { prepare, close() {} } as never }) });
 }
 
-describe.runIf(HAS_SQLITE).each(SEEDS)('the program of seed %i', { timeout: 180_000 }, seed => {
+describe.each(SEEDS)('the program of seed %i', { timeout: 180_000 }, seed => {
   test('gives the results and errors of a plain SQLite', async () => {
     const plain = plainKysely();
     const expected = await runProgram(
@@ -240,7 +239,7 @@ describe('the migrator', { timeout: 180_000 }, () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('the dialect', { timeout: 180_000 }, () => {
+describe('the dialect', { timeout: 180_000 }, () => {
   test('takes keys and reports', async () => {
     const { cluster, db } = await memoryCluster();
     await db.exec(SCHEMA);

@@ -23,7 +23,7 @@ import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { FileExport } from '../../../src/library/sqlite/storage/file-export.ts';
 import { until } from '../../support/process-wait.ts';
 import { hasProgram } from '../../support/requirements.ts';
-import { balances, FileCluster, HAS_SQLITE, TRANSFER } from './bank.ts';
+import { balances, FileCluster, TRANSFER } from './bank.ts';
 
 const OFTEN = { snapshotCount: 20, trailingEntries: 2 };
 const hasShell = hasProgram('sqlite3');
@@ -37,7 +37,7 @@ function overwrite(file: string, from: number, to = statSync(file).size): void {
 const snapshotsOf = (cluster: FileCluster, id: number) =>
   readdirSync(join(cluster.directory(id), 'snapshots'));
 
-describe.skipIf(!HAS_SQLITE)('SQLite on disk', { timeout: 180_000 }, () => {
+describe('SQLite on disk', { timeout: 180_000 }, () => {
   test('a restart keeps rows, keys, maps, locks and schedules, without a snapshot file', async () => {
     const cluster = new FileCluster(OFTEN, [1]);
     let [node] = await cluster.startAll();

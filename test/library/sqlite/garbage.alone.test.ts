@@ -6,7 +6,6 @@ import { Kysely, sql } from 'kysely';
 import { expect, test } from 'vitest';
 import { database, libsqlClient, type SqlNode } from '../../../src/library/sqlite/index.ts';
 import { kontikiDialect } from '../../../src/library/sqlite/kysely.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { memoryCluster } from './database.ts';
 
 const ROW_BYTES = 100_000;
@@ -30,7 +29,7 @@ function oldBytes(): number {
   return getHeapSpaceStatistics().find(one => one.space_name === 'old_space')!.space_used_size;
 }
 
-test.skipIf(!hasSqlite()).each(Object.entries(DRIVERS))(
+test.each(Object.entries(DRIVERS))(
   'the rows of a transaction through %s do not reach the old generation',
   async (_, driver) => {
     setFlagsFromString('--expose-gc');

@@ -16,7 +16,7 @@ import { database, exportDatabase, sqliteDatabase } from '../../../src/library/s
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
-import { FileCluster, HAS_SQLITE } from './bank.ts';
+import { FileCluster } from './bank.ts';
 import { ACCOUNTS, balancesIn, DatabaseCluster, transfer } from './database.ts';
 
 /** In the form of `sqlite3 .dump`. No order of its inserts satisfies the foreign keys. */
@@ -87,7 +87,7 @@ function importing(importFrom: string, options = {}, ids = [1, 2, 3]): DatabaseC
   return cluster;
 }
 
-describe.runIf(HAS_SQLITE)('the file to import', { timeout: 180_000 }, () => {
+describe('the file to import', { timeout: 180_000 }, () => {
   const NOTES = "CREATE TABLE notes (body);\nINSERT INTO notes VALUES ('one\ntwo');\n";
   test.each([
     [
@@ -250,7 +250,7 @@ describe.runIf(HAS_SQLITE)('the file to import', { timeout: 180_000 }, () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('importFrom', { timeout: 180_000 }, () => {
+describe('importFrom', { timeout: 180_000 }, () => {
   test('starts a devCluster() from a dump', async () => {
     const importFrom = fileOf(DUMP);
     await using cluster = await devCluster(3, {
@@ -306,7 +306,7 @@ describe.runIf(HAS_SQLITE)('importFrom', { timeout: 180_000 }, () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('exportDatabase()', { timeout: 180_000 }, () => {
+describe('exportDatabase()', { timeout: 180_000 }, () => {
   test('takes the data of sqliteMachine() to sqliteDatabase()', async () => {
     const old = new FileCluster({}, [1]);
     await old.startAll();
@@ -345,29 +345,27 @@ describe.runIf(HAS_SQLITE)('exportDatabase()', { timeout: 180_000 }, () => {
   });
 });
 
-test.runIf(HAS_SQLITE)(
-  'an export has no deleted rows, and its import gives their space back',
-  { timeout: 180_000 },
-  async () => {
-    const old = importing(fileOf('CREATE TABLE notes (body CHECK (body <> "none"));'), {}, [1]);
-    await old.startAll();
-    await old.db(1).exec(`CREATE VIRTUAL TABLE search USING fts5(body); PRAGMA user_version = 3;
+test('an export has no deleted rows, and its import gives their space back', {
+  timeout: 180_000,
+}, async () => {
+  const old = importing(fileOf('CREATE TABLE notes (body CHECK (body <> "none"));'), {}, [1]);
+  await old.startAll();
+  await old.db(1).exec(`CREATE VIRTUAL TABLE search USING fts5(body); PRAGMA user_version = 3;
     WITH n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 1000) INSERT INTO notes SELECT 'erased ' || hex(zeroblob(500)) FROM n;
     INSERT INTO notes VALUES ('kept'); INSERT INTO search SELECT * FROM notes`);
-    await old
-      .db(1)
-      .exec("DELETE FROM notes WHERE rowid <= 1000; DELETE FROM search WHERE body MATCH 'erased'");
-    await expect(old.db(1).run('VACUUM')).rejects.toThrow('exportDatabase() writes a compact file');
-    const file = join(folder(), 'out.db');
-    await exportDatabase(await old.sql(1).backup(), file);
-    expect(readFileSync(file).includes('erased')).toBe(false);
-    expect(readdirSync(join(file, '..'))).toEqual(['out.db']);
-    const next = importing(file, {}, [1]);
-    await next.startAll();
-    const query =
-      "SELECT notes.rowid, search.rowid, user_version FROM notes, search('kept'), pragma_user_version";
-    expect(await next.db(1).values(query)).toEqual([[1001, 1001, 3]]);
-    await Promise.all([old.stop(), next.stop()]);
-    expect(statSync(next.file(1)).size).toBeLessThan(statSync(old.file(1)).size / 10);
-  },
-);
+  await old
+    .db(1)
+    .exec("DELETE FROM notes WHERE rowid <= 1000; DELETE FROM search WHERE body MATCH 'erased'");
+  await expect(old.db(1).run('VACUUM')).rejects.toThrow('exportDatabase() writes a compact file');
+  const file = join(folder(), 'out.db');
+  await exportDatabase(await old.sql(1).backup(), file);
+  expect(readFileSync(file).includes('erased')).toBe(false);
+  expect(readdirSync(join(file, '..'))).toEqual(['out.db']);
+  const next = importing(file, {}, [1]);
+  await next.startAll();
+  const query =
+    "SELECT notes.rowid, search.rowid, user_version FROM notes, search('kept'), pragma_user_version";
+  expect(await next.db(1).values(query)).toEqual([[1001, 1001, 3]]);
+  await Promise.all([old.stop(), next.stop()]);
+  expect(statSync(next.file(1)).size).toBeLessThan(statSync(old.file(1)).size / 10);
+});

@@ -4,13 +4,12 @@ import { expect, test } from 'vitest';
 import { pause } from '../../../src/core/base/clock.ts';
 import { database } from '../../../src/library/sqlite/index.ts';
 import { oneWriterDatabase } from '../../../src/library/sqlite/machine/sqlite-database.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { testMode } from '../../support/virtual-thread.ts';
 import { virtualCluster } from './virtual-cluster.ts';
 
 const MESSAGE_MS = 0.25;
 
-test.skipIf(!hasSqlite()).each([
+test.each([
   ['the leader', 3],
   ['another follower', 4],
 ])('a waiting follower gets the lock from %s after %i message delays', async (role, delays) => {
@@ -28,7 +27,7 @@ test.skipIf(!hasSqlite()).each([
 });
 
 // Otherwise its next statement would run on an old version of the lock, and be refused.
-test.skipIf(!hasSqlite())('a third node learns of a commit as soon as its proposer', async () => {
+test('a third node learns of a commit as soon as its proposer', async () => {
   const { clock, cluster, run } = await virtualCluster(MESSAGE_MS);
   const leader = await run(cluster.leader());
   const [proposer, third] = cluster.nodes.filter(node => node !== leader);
@@ -41,24 +40,21 @@ test.skipIf(!hasSqlite())('a third node learns of a commit as soon as its propos
   expect(await run(rows)).toEqual([{ n: 1 }]);
 });
 
-test.skipIf(!hasSqlite())(
-  'with one writer, a commit waits for the next append, and others can still write',
-  async () => {
-    const { clock, cluster, run } = await virtualCluster(MESSAGE_MS, oneWriterDatabase);
-    const leader = await run(cluster.leader());
-    const follower = cluster.nodes.find(node => node !== leader)!;
-    await run(database(leader).run('CREATE TABLE t (n)'));
-    await run(database(follower).run('INSERT INTO t VALUES (1)'));
-    const rows = () => follower.localRead(({ db }) => db.prepare('SELECT n FROM t').all());
-    const seen = async () => {
-      await database(leader).run('INSERT INTO t VALUES (2)');
-      await pause(clock, MESSAGE_MS + 1);
-      const early = rows();
-      await database(follower).run('INSERT INTO t SELECT sum(n) FROM t');
-      return [early, rows()];
-    };
-    // A node's thread sends each commit at once. Only `kontiki run` has one writer, and it has no thread.
-    const early = testMode.usesThread ? [{ n: 1 }, { n: 2 }] : [{ n: 1 }];
-    expect(await run(seen())).toEqual([early, [{ n: 1 }, { n: 2 }, { n: 3 }]]);
-  },
-);
+test('with one writer, a commit waits for the next append, and others can still write', async () => {
+  const { clock, cluster, run } = await virtualCluster(MESSAGE_MS, oneWriterDatabase);
+  const leader = await run(cluster.leader());
+  const follower = cluster.nodes.find(node => node !== leader)!;
+  await run(database(leader).run('CREATE TABLE t (n)'));
+  await run(database(follower).run('INSERT INTO t VALUES (1)'));
+  const rows = () => follower.localRead(({ db }) => db.prepare('SELECT n FROM t').all());
+  const seen = async () => {
+    await database(leader).run('INSERT INTO t VALUES (2)');
+    await pause(clock, MESSAGE_MS + 1);
+    const early = rows();
+    await database(follower).run('INSERT INTO t SELECT sum(n) FROM t');
+    return [early, rows()];
+  };
+  // A node's thread sends each commit at once. Only `kontiki run` has one writer, and it has no thread.
+  const early = testMode.usesThread ? [{ n: 1 }, { n: 2 }] : [{ n: 1 }];
+  expect(await run(seen())).toEqual([early, [{ n: 1 }, { n: 2 }, { n: 3 }]]);
+});

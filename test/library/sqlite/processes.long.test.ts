@@ -6,10 +6,9 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { until } from '../../support/process-wait.ts';
 import { IS_PROOF, sampledInCi } from '../../support/proof.ts';
-import { HAS_SQLITE } from './bank.ts';
 import { Bank, IDS, WAIT_MS } from './process-bank.ts';
 
-describe.skipIf(!HAS_SQLITE)('processes with SQLite', { timeout: 600_000 }, () => {
+describe('processes with SQLite', { timeout: 600_000 }, () => {
   test('kill -9 of the leader, of a follower and of all', async () => {
     const bank = new Bank();
     await bank.begin(20_000);
@@ -67,7 +66,7 @@ describe.skipIf(!HAS_SQLITE)('processes with SQLite', { timeout: 600_000 }, () =
     });
 });
 
-describe.skipIf(!HAS_SQLITE)('processes with transactions', { timeout: 600_000 }, () => {
+describe('processes with transactions', { timeout: 600_000 }, () => {
   const TRANSFERS = IS_PROOF ? 500 : 40;
   async function begin(): Promise<Bank> {
     const bank = new Bank('database-process.mjs');

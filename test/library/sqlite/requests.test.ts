@@ -3,7 +3,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { TransactionTable } from '../../../src/library/node/tables/transaction-table.ts';
 import { database, withRequest } from '../../../src/library/sqlite/index.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { memoryCluster } from './database.ts';
 
 async function setUp() {
@@ -16,7 +15,7 @@ async function setUp() {
   return { cluster, log, dbs, node, db, count, barriers: vi.spyOn(node, 'read').mock.calls };
 }
 
-describe.skipIf(!hasSqlite())('a request scope', () => {
+describe('a request scope', () => {
   /** The scopes' time stands at `time.now`, so that a slow machine ends none. */
   async function withTime() {
     const parts = await setUp();
@@ -109,7 +108,7 @@ describe.skipIf(!hasSqlite())('a request scope', () => {
   });
 });
 
-describe.skipIf(!hasSqlite())('single statements', () => {
+describe('single statements', () => {
   test('take one entry each, on whichever node', async () => {
     const { dbs } = await setUp();
     const applied = vi.spyOn(TransactionTable.prototype, 'apply').mock.calls;

@@ -3,7 +3,6 @@
 import { describe, expect, test } from 'vitest';
 import { scanRows } from '../../../src/library/sqlite/engine/scan.ts';
 import { type NativeDatabase, sqlite } from '../../../src/library/sqlite/native.ts';
-import { HAS_SQLITE } from './bank.ts';
 
 function pass(db: NativeDatabase, share: number): unknown[] {
   const slices = [scanRows(db, null, share)];
@@ -12,7 +11,7 @@ function pass(db: NativeDatabase, share: number): unknown[] {
   return slices.map(({ parts }) => parts);
 }
 
-describe.skipIf(!HAS_SQLITE)('a pass', () => {
+describe('a pass', () => {
   test.each([
     '(a, b, v)',
     '(a, b, v, rowid, "x""y" AS (v + 1))',

@@ -4,7 +4,6 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { createConsole } from '../../../src/library/frameworks/console.ts';
 import { StatementCosts } from '../../../src/library/sqlite/engine/statement-costs.ts';
 import { runHere } from '../../cli/program.ts';
-import { HAS_SQLITE } from './bank.ts';
 import { ACCOUNTS, fileCluster } from './database.ts';
 import { serve } from './libsql/serve.ts';
 
@@ -29,21 +28,19 @@ test('a frequent statement stays first among many others, and is forgotten after
   expect([costs.highest, costs.totalMs]).toEqual([[], 13_000]);
 });
 
-test.runIf(HAS_SQLITE)(
-  'the status of another node and the metrics show them, without values',
-  { timeout: 60_000 },
-  async () => {
-    const cluster = await fileCluster({}, [1, 2]);
-    await cluster.db(2).exec(ACCOUNTS);
-    await cluster.db(2).transaction(tx => tx.run("DELETE FROM accounts WHERE id = 'secret'"));
-    const url = await serve(createConsole(cluster.node(1), { authorize: () => true }));
-    const status = async () => (await runHere(['status', '--url', url, '-o', 'table'])).stdout;
-    await expect
-      .poll(status, { timeout: 50_000, interval: 200 })
-      .toMatch(/MOST TIME.*id = '\.\.\.'.*WRITE LOCK.*id = '\.\.\.'/s);
-    const metrics = cluster.node(2).metrics();
-    expect(metrics.transactions).toBeGreaterThanOrEqual(2);
-    for (const name of ['statementSeconds', 'writeLockWaitSeconds', 'databaseBytes'] as const)
-      expect(metrics[name], name).toBeGreaterThan(0);
-  },
-);
+test('the status of another node and the metrics show them, without values', {
+  timeout: 60_000,
+}, async () => {
+  const cluster = await fileCluster({}, [1, 2]);
+  await cluster.db(2).exec(ACCOUNTS);
+  await cluster.db(2).transaction(tx => tx.run("DELETE FROM accounts WHERE id = 'secret'"));
+  const url = await serve(createConsole(cluster.node(1), { authorize: () => true }));
+  const status = async () => (await runHere(['status', '--url', url, '-o', 'table'])).stdout;
+  await expect
+    .poll(status, { timeout: 50_000, interval: 200 })
+    .toMatch(/MOST TIME.*id = '\.\.\.'.*WRITE LOCK.*id = '\.\.\.'/s);
+  const metrics = cluster.node(2).metrics();
+  expect(metrics.transactions).toBeGreaterThanOrEqual(2);
+  for (const name of ['statementSeconds', 'writeLockWaitSeconds', 'databaseBytes'] as const)
+    expect(metrics[name], name).toBeGreaterThan(0);
+});

@@ -12,7 +12,6 @@ import {
 } from '../../../src/library/entry/index.ts';
 import { database, sqliteDatabase, sqliteMachine } from '../../../src/library/sqlite/index.ts';
 import { runHere } from '../../cli/program.ts';
-import { HAS_SQLITE } from '../../library/sqlite/bank.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { DiskService } from './disk-service.ts';
 
@@ -39,7 +38,7 @@ function kontiki(url: string, role: string, ...args: string[]) {
   return runHere([...args, '--url', url, '--header', `x-role: ${role}`, '--timeout', '60s']);
 }
 
-test.runIf(HAS_SQLITE)('the first line of the log names the file to import', async () => {
+test('the first line of the log names the file to import', async () => {
   const root = temporaryDirectory();
   onTestFinished(() => removeDirectory(root));
   const importFrom = join(root, 'old.sql');
@@ -81,35 +80,32 @@ test('on a laptop the node keeps its data, says that it has no peers, and refuse
   expect([await isolated.propose({ type: 'add' }), existsSync(unused)]).toEqual([1, false]);
 });
 
-test
-  .skipIf(!HAS_SQLITE)
-  .concurrent(
-    'SQLite grows from one node to three, and survives lost volumes',
-    async ({ expect }) => {
-      await using service = new DiskService(seats);
-      const { nodes, folder } = service;
-      await service.up([0], 1);
-      await nodes[0]!.propose({ type: 'book', seat: '7A' });
-      await nodes[0]!.close();
-      cpSync(join(folder, '0'), join(folder, '1'), { recursive: true });
-      await expect(service.open(1)).rejects.toThrow(`holds the data of ${service.addresses[0]}`);
-      removeDirectory(join(folder, '1'));
-      await service.up([0, 1, 2]);
-      await service.loseVolume(0);
-      await service.up([0]);
-      const count = (i: number) =>
-        nodes[i]!.read(({ db }) => db.prepare('SELECT id FROM seats').all().length);
-      expect(await count(0)).toBe(1);
+test.concurrent('SQLite grows from one node to three, and survives lost volumes', async ({
+  expect,
+}) => {
+  await using service = new DiskService(seats);
+  const { nodes, folder } = service;
+  await service.up([0], 1);
+  await nodes[0]!.propose({ type: 'book', seat: '7A' });
+  await nodes[0]!.close();
+  cpSync(join(folder, '0'), join(folder, '1'), { recursive: true });
+  await expect(service.open(1)).rejects.toThrow(`holds the data of ${service.addresses[0]}`);
+  removeDirectory(join(folder, '1'));
+  await service.up([0, 1, 2]);
+  await service.loseVolume(0);
+  await service.up([0]);
+  const count = (i: number) =>
+    nodes[i]!.read(({ db }) => db.prepare('SELECT id FROM seats').all().length);
+  expect(await count(0)).toBe(1);
 
-      for (const i of [1, 2]) await service.loseVolume(i);
-      await nodes[0]!.close();
-      expect(await recoverCluster(service.options(0), () => true)).toBe(true);
-      await service.up([0, 1, 2]);
-      expect(await count(2)).toBe(1);
-      const sql = await kontiki(service.urls[1]!, 'admin', 'sql', 'SELECT * FROM seats');
-      expect(sql.stdout).toBe("7A\tAda\tx'00ff'\tNULL\n");
-    },
-  );
+  for (const i of [1, 2]) await service.loseVolume(i);
+  await nodes[0]!.close();
+  expect(await recoverCluster(service.options(0), () => true)).toBe(true);
+  await service.up([0, 1, 2]);
+  expect(await count(2)).toBe(1);
+  const sql = await kontiki(service.urls[1]!, 'admin', 'sql', 'SELECT * FROM seats');
+  expect(sql.stdout).toBe("7A\tAda\tx'00ff'\tNULL\n");
+});
 
 test.concurrent("the operator's commands need `admin`, are logged, and keep the quorum", async ({
   expect,
@@ -191,69 +187,64 @@ test.concurrent("the operator's commands need `admin`, are logged, and keep the 
   await expect(waiting).rejects.toThrow('removed');
 });
 
-test
-  .skipIf(!HAS_SQLITE)
-  .concurrent(
-    '`kontiki sql` only reads, is bounded, and is logged without its strings',
-    async ({ expect }) => {
-      await using service = new DiskService(sqliteDatabase);
-      await service.up([0], 1);
-      const db = database(service.nodes[0]!);
-      await db.exec(
-        "CREATE TABLE users (id INTEGER, token TEXT); INSERT INTO users VALUES (9007199254740993, 'hunter2')",
-      );
-      const sql = (...args: string[]) => kontiki(service.urls[0]!, 'admin', 'sql', ...args);
-      const forbidden = await kontiki(service.urls[0]!, 'actions', 'sql', 'SELECT * FROM users');
-      expect([forbidden.code, forbidden.stdout]).toEqual([1, '']);
-      const found = await sql(
-        "SELECT id, 1.5 AS n FROM users WHERE token = 'hunter2'; -- one row",
-        '-o',
-        'json',
-      );
-      expect(JSON.parse(found.stdout)).toEqual({
-        schema: 'kontiki.sql/1',
-        columns: ['id', 'n'],
-        rows: [[{ integer: '9007199254740993' }, 1.5]],
-        isCutOff: false,
-      });
-      expect((await sql('SELECT 10 "2026", 20 "2025"')).stdout).toBe('10\t20\n');
-      const endless = await sql(
-        'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT i FROM n',
-      );
-      expect([endless.stdout.split('\n').length, endless.stderr]).toEqual([
-        1001,
-        expect.stringContaining('first 1000 rows'),
-      ]);
-      // These rows have 100 GB, so they must be cut off before the service loads them.
-      const large = await sql(
-        'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT zeroblob(iif(i < 3, 1, 1e8)) FROM n',
-        '-o',
-        'json',
-      );
-      expect(JSON.parse(large.stdout)).toMatchObject({
-        rows: [[{ hex: '00' }], [{ hex: '00' }]],
-        isCutOff: true,
-      });
-      for (const [statement, text] of [
-        ['DELETE FROM users', 'only reads'],
-        ['SELECT 1; DELETE FROM users', 'only reads'],
-        ['', 'only reads'],
-        ['PRAGMA writable_schema = ON', 'PRAGMA'],
-        ['SELECT * FROM missing', 'no such table: missing'],
-        ["SELECT 1 'hunter2' 'hunter2'", 'syntax error'],
-      ] as const)
-        expect(await sql(statement)).toMatchObject({
-          code: 1,
-          stderr: expect.stringContaining(text),
-        });
-      expect(await db.all('SELECT token FROM users')).toHaveLength(1);
-      const log = service.log.join('\n');
-      expect(log).toContain(
-        `an operator runs sql "SELECT id, 1.5 AS n FROM users WHERE token = '?'`,
-      );
-      expect(log).not.toContain('hunter2');
-    },
+test.concurrent('`kontiki sql` only reads, is bounded, and is logged without its strings', async ({
+  expect,
+}) => {
+  await using service = new DiskService(sqliteDatabase);
+  await service.up([0], 1);
+  const db = database(service.nodes[0]!);
+  await db.exec(
+    "CREATE TABLE users (id INTEGER, token TEXT); INSERT INTO users VALUES (9007199254740993, 'hunter2')",
   );
+  const sql = (...args: string[]) => kontiki(service.urls[0]!, 'admin', 'sql', ...args);
+  const forbidden = await kontiki(service.urls[0]!, 'actions', 'sql', 'SELECT * FROM users');
+  expect([forbidden.code, forbidden.stdout]).toEqual([1, '']);
+  const found = await sql(
+    "SELECT id, 1.5 AS n FROM users WHERE token = 'hunter2'; -- one row",
+    '-o',
+    'json',
+  );
+  expect(JSON.parse(found.stdout)).toEqual({
+    schema: 'kontiki.sql/1',
+    columns: ['id', 'n'],
+    rows: [[{ integer: '9007199254740993' }, 1.5]],
+    isCutOff: false,
+  });
+  expect((await sql('SELECT 10 "2026", 20 "2025"')).stdout).toBe('10\t20\n');
+  const endless = await sql(
+    'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT i FROM n',
+  );
+  expect([endless.stdout.split('\n').length, endless.stderr]).toEqual([
+    1001,
+    expect.stringContaining('first 1000 rows'),
+  ]);
+  // These rows have 100 GB, so they must be cut off before the service loads them.
+  const large = await sql(
+    'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT zeroblob(iif(i < 3, 1, 1e8)) FROM n',
+    '-o',
+    'json',
+  );
+  expect(JSON.parse(large.stdout)).toMatchObject({
+    rows: [[{ hex: '00' }], [{ hex: '00' }]],
+    isCutOff: true,
+  });
+  for (const [statement, text] of [
+    ['DELETE FROM users', 'only reads'],
+    ['SELECT 1; DELETE FROM users', 'only reads'],
+    ['', 'only reads'],
+    ['PRAGMA writable_schema = ON', 'PRAGMA'],
+    ['SELECT * FROM missing', 'no such table: missing'],
+    ["SELECT 1 'hunter2' 'hunter2'", 'syntax error'],
+  ] as const)
+    expect(await sql(statement)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(text),
+    });
+  expect(await db.all('SELECT token FROM users')).toHaveLength(1);
+  const log = service.log.join('\n');
+  expect(log).toContain(`an operator runs sql "SELECT id, 1.5 AS n FROM users WHERE token = '?'`);
+  expect(log).not.toContain('hunter2');
+});
 
 test.concurrent('a member that has lost its list of peers refuses to start', async ({ expect }) => {
   await using service = new DiskService(counter);
@@ -265,16 +256,16 @@ test.concurrent('a member that has lost its list of peers refuses to start', asy
   await service.up([0], 2);
 });
 
-test
-  .skipIf(!HAS_SQLITE)
-  .concurrent('a release without its SQLite machine is not told of damage', async ({ expect }) => {
-    await using service = new DiskService(sqliteDatabase);
-    await service.up([0], 1);
-    await database(service.nodes[0]!).exec('CREATE TABLE t (n)');
-    await service.nodes[0]!.close();
-    service.more = { machine: counter() };
-    await expect(service.open(0, 1)).rejects.toMatchObject({ code: 'STORAGE_MISMATCH' });
-    service.more = {};
-    await service.up([0], 1);
-    expect(await database(service.nodes[0]!).all('SELECT * FROM t')).toEqual([]);
-  });
+test.concurrent('a release without its SQLite machine is not told of damage', async ({
+  expect,
+}) => {
+  await using service = new DiskService(sqliteDatabase);
+  await service.up([0], 1);
+  await database(service.nodes[0]!).exec('CREATE TABLE t (n)');
+  await service.nodes[0]!.close();
+  service.more = { machine: counter() };
+  await expect(service.open(0, 1)).rejects.toMatchObject({ code: 'STORAGE_MISMATCH' });
+  service.more = {};
+  await service.up([0], 1);
+  expect(await database(service.nodes[0]!).all('SELECT * FROM t')).toEqual([]);
+});

@@ -29,7 +29,6 @@ import { Ledger, OtherAnswer } from '../../support/ledgers.ts';
 import { MemoryBackups } from '../../support/memory-backups.ts';
 import { type Counter, NodeCluster, type Start } from '../../support/node-cluster.ts';
 import { bootstrapInFormat } from '../../support/older-format.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import type { VirtualClock } from '../../support/virtual-clock.ts';
 import { listen } from '../console/service.ts';
 import {
@@ -293,7 +292,7 @@ test('a node that is rolled back to an older state machine, which answers differ
   await observer.finds(await nodes(), 'healthy STATE_FROM_NEWER_VERSION VERSIONS_DISAGREE');
 });
 
-test.skipIf(!hasSqlite())('a migration that waits for a node with the old program', async () => {
+test('a migration that waits for a node with the old program', async () => {
   const migrations = ['CREATE TABLE a (v)'];
   const machine = () =>
     sqliteMachine({ migrations, commands: { nothing() {} } }) as never as Counter;
@@ -314,32 +313,29 @@ test.skipIf(!hasSqlite())('a migration that waits for a node with the old progra
   await observer.finds(await nodes(), 'healthy MIGRATION_PENDING');
 });
 
-test.skipIf(!hasSqlite())(
-  'a transaction without its ROLLBACK, and one that waits for a long one',
-  async () => {
-    const machine = () => sqliteDatabase() as never as Counter;
-    const options = {
-      get machine() {
-        return machine();
-      },
-    };
-    const { cluster, observer, start, nodes } = fixedNodes(options);
-    cluster.surroundings = { devChecks: { create: machine, states: new SharedStates() } };
-    await start(...ALL);
-    const all = await nodes();
-    await observer.finds(all, 'healthy');
-    const client = libsqlClient(all[0] as never);
-    await cluster.run(client.execute('BEGIN'));
-    await observer.finds(all, 'degraded ROLLBACK_MISSING');
-    await cluster.run(client.execute('ROLLBACK'));
-    const long = { holdMs: 600_000, timeoutMs: 600_000 };
-    for (const node of all.slice(0, 2))
-      database(node as never)
-        .transaction(() => new Promise(() => {}), long)
-        .catch(() => {});
-    await observer.finds(all, 'healthy WRITE_LOCK_HELD');
-  },
-);
+test('a transaction without its ROLLBACK, and one that waits for a long one', async () => {
+  const machine = () => sqliteDatabase() as never as Counter;
+  const options = {
+    get machine() {
+      return machine();
+    },
+  };
+  const { cluster, observer, start, nodes } = fixedNodes(options);
+  cluster.surroundings = { devChecks: { create: machine, states: new SharedStates() } };
+  await start(...ALL);
+  const all = await nodes();
+  await observer.finds(all, 'healthy');
+  const client = libsqlClient(all[0] as never);
+  await cluster.run(client.execute('BEGIN'));
+  await observer.finds(all, 'degraded ROLLBACK_MISSING');
+  await cluster.run(client.execute('ROLLBACK'));
+  const long = { holdMs: 600_000, timeoutMs: 600_000 };
+  for (const node of all.slice(0, 2))
+    database(node as never)
+      .transaction(() => new Promise(() => {}), long)
+      .catch(() => {});
+  await observer.finds(all, 'healthy WRITE_LOCK_HELD');
+});
 
 test('a clock that is a day ahead', async () => {
   const { cluster, observer, start, nodes } = fixedNodes();

@@ -3,7 +3,6 @@
 import { expect, test } from 'vitest';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
 import { seedRange } from '../../../../test/support/proof.ts';
-import { hasSqlite } from '../../../../test/support/requirements.ts';
 import { seedsIn } from '../../../../test/support/storm-seeds.ts';
 import { seededRandom } from '../../../verify/testing/virtual-clock.ts';
 import { sqliteDatabase, withMigrationLock } from '../../sqlite/index.ts';
@@ -82,7 +81,7 @@ async function service({ hasDatabase = false } = {}) {
 test.each(seedsIn(seedRange({ ci: '1-15', proof: '1-300' })))(
   'young work, short rounds and migrations finish, and all else delays the close by less than 8 s: seed %d',
   async seed => {
-    const migrator = hasSqlite() ? MIGRATORS[seed % MIGRATORS.length] : undefined;
+    const migrator = MIGRATORS[seed % MIGRATORS.length];
     await using s = await service({ hasDatabase: migrator !== undefined });
     const { clock, node, sleep, locked, migrated } = s;
     const random = seededRandom(seed);
@@ -225,32 +224,26 @@ test('a lock that only an old election has made possible does not prolong the wa
   expect(isGranted).toBe(true);
 });
 
-test.runIf(hasSqlite())(
-  'a migration that hangs gets drainMs, counted from the signal',
-  async () => {
-    await using s = await service({ hasDatabase: true });
-    s.migrated('SELECT 1', () => s.sleep(10 * DRAIN_MS)).catch(() => {});
-    void s.locked('first', () => s.sleep(DRAIN_MS / 2));
-    await s.clock.advance(SLACK_MS);
-    const tookMs = await s.shutDown();
-    expect(tookMs).toBeGreaterThanOrEqual(DRAIN_MS);
-    expect(tookMs).toBeLessThan(DRAIN_MS + 4000);
-  },
-);
+test('a migration that hangs gets drainMs, counted from the signal', async () => {
+  await using s = await service({ hasDatabase: true });
+  s.migrated('SELECT 1', () => s.sleep(10 * DRAIN_MS)).catch(() => {});
+  void s.locked('first', () => s.sleep(DRAIN_MS / 2));
+  await s.clock.advance(SLACK_MS);
+  const tookMs = await s.shutDown();
+  expect(tookMs).toBeGreaterThanOrEqual(DRAIN_MS);
+  expect(tookMs).toBeLessThan(DRAIN_MS + 4000);
+});
 
-test.runIf(hasSqlite())(
-  'a migrator behind the one for which close() waits does not begin',
-  async () => {
-    await using s = await service({ hasDatabase: true });
-    const first = s.migrated('SELECT 1', () => s.sleep(3000));
-    await s.clock.advance(SLACK_MS);
-    let hasBegun = false;
-    const second = s.migrated('SELECT 1', async () => (hasBegun = true)).catch(({ code }) => code);
-    await s.shutDown();
-    await s.clock.advance(SLACK_MS);
-    expect([await first, await second, hasBegun]).toEqual([true, 'STOPPED', false]);
-  },
-);
+test('a migrator behind the one for which close() waits does not begin', async () => {
+  await using s = await service({ hasDatabase: true });
+  const first = s.migrated('SELECT 1', () => s.sleep(3000));
+  await s.clock.advance(SLACK_MS);
+  let hasBegun = false;
+  const second = s.migrated('SELECT 1', async () => (hasBegun = true)).catch(({ code }) => code);
+  await s.shutDown();
+  await s.clock.advance(SLACK_MS);
+  expect([await first, await second, hasBegun]).toEqual([true, 'STOPPED', false]);
+});
 
 test('long work under a lock that was granted during the drain finishes', async () => {
   await using s = await service();

@@ -120,12 +120,11 @@ function isPermitted({
   directory,
   links: { tls },
 }: Pick<ThreadOptions, 'directory' | 'links'>): boolean {
-  const { permission, allowedNodeEnvironmentFlags } = process;
-  const mayConnect = !allowedNodeEnvironmentFlags.has('--allow-net') || permission.has('net');
+  const { permission } = process;
   const file = resolve(directory, 'any');
   const read = [file, tls?.caFile, tls?.certFile, tls?.keyFile, tls?.crlFile];
   const mayRead = read.every(path => !path || permission.has('fs.read', resolve(path)));
-  return mayConnect && mayRead && permission.has('fs.write', file);
+  return permission.has('net') && mayRead && permission.has('fs.write', file);
 }
 
 /** The worker's script: among the entry points in src/, and in a sibling folder of every module in dist/. */

@@ -29,7 +29,7 @@ export interface SqliteDatabase extends DurableStateMachine<never, unknown> {
 
 /**
  * Creates a replicated SQLite database, as the `machine` of one node. Use it through database(node), libsqlClient(node) or
- * `kontiki/kysely`. Needs Node 24.16 or newer.
+ * `kontiki/kysely`.
  */
 export function sqliteDatabase(options: SqliteDatabaseOptions = {}): SqliteDatabase {
   checkNames(options, ['importFrom']);

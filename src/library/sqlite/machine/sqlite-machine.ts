@@ -58,7 +58,7 @@ export interface SqliteMachine<Handlers>
 
 /**
  * Creates a state machine for one node, with its state in SQLite. `propose({ type: 'book', seat })` calls
- * `commands.book(db, command, context)` on every node, and resolves to its result. Needs Node 24.16 or newer.
+ * `commands.book(db, command, context)` on every node, and resolves to its result.
  */
 export function sqliteMachine<Handlers extends SqliteHandlers>(
   options: SqliteMachineOptions<Handlers>,

@@ -19,7 +19,7 @@ import { BUSY_MS } from './storage.ts';
 const PROCESSES_MAX = 2;
 const IDLE_MS = 10_000;
 const ROWS_PER_MESSAGE = 500;
-/** Closing a connection frees its statements, which Node 24.16 can't close one by one. */
+/** Closing a connection frees its statements, which Node 26.1 can't close one by one. */
 const READS_PER_CONNECTION = 100;
 
 /** Ends the process if the service has died during a statement. */

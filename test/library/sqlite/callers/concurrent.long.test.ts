@@ -7,7 +7,6 @@ import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { giveCrashHints } from '../../../support/crash-hints.ts';
 import { seedRange } from '../../../support/proof.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { fileCluster } from '../database.ts';
 import { freezableCluster } from '../freezable-cluster.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
@@ -21,7 +20,7 @@ const SEEDS = seedsIn(seedRange({ ci: '3-4', proof: '1-12' }));
 const MIGRATOR_SEEDS = seedsIn(seedRange({ ci: '31-32', proof: '1-40' }));
 const LEDGER_SEEDS = seedsIn(seedRange({ ci: '1-2', proof: '1-40' }));
 
-describe.runIf(HAS_SQLITE)('concurrent requests get their own data', { timeout: 120_000 }, () => {
+describe('concurrent requests get their own data', { timeout: 120_000 }, () => {
   describe.each(SEEDS)('with seed %i', seed => {
     test('in virtual time', async () => {
       const delays = Prng.stream(seed, 'delays');
@@ -42,7 +41,7 @@ describe.runIf(HAS_SQLITE)('concurrent requests get their own data', { timeout: 
   });
 });
 
-describe.runIf(HAS_SQLITE)('nodes that freeze', { timeout: 120_000 }, () => {
+describe('nodes that freeze', { timeout: 120_000 }, () => {
   test.each(LEDGER_SEEDS)(
     'deferred transactions, imports and migrations are strictly serializable with seed %i',
     async seed => {

@@ -10,7 +10,6 @@ import {
   withMigrationLock,
   withRequest,
 } from '../../../../src/library/sqlite/index.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 
 const BALANCE = 'SELECT balance FROM accounts WHERE id = 1';
@@ -41,7 +40,7 @@ async function open(options: object = { deferredBegin: true }) {
   return { clock, cluster, node, run, other, client, send, blocksOthers, logged };
 }
 
-describe.runIf(HAS_SQLITE)('deferredBegin', () => {
+describe('deferredBegin', () => {
   test.each([
     ['BEGIN', false],
     ['BEGIN DEFERRED TRANSACTION', false],

@@ -5,7 +5,6 @@ import { pause } from '../../../../src/core/base/clock.ts';
 import { ResultQueue } from '../../../../src/library/node/transactions/result-queue.ts';
 import { database } from '../../../../src/library/sqlite/index.ts';
 import { VirtualClock } from '../../../../src/verify/testing/virtual-clock.ts';
-import { hasSqlite } from '../../../support/requirements.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 
 const outcomeOf = (call: Promise<unknown>) =>
@@ -68,25 +67,22 @@ describe('pages of two calls and 10 ms', () => {
   });
 });
 
-test.skipIf(!hasSqlite())(
-  'transactions that time out behind many others keep the released code, and name the overload',
-  async () => {
-    const { clock, cluster, run } = await virtualCluster(1);
-    const node = cluster.node(1);
-    const db = database(node);
-    await run(db.run('CREATE TABLE t (n)'));
-    const write = (options = {}) =>
-      outcomeOf(
-        db.transaction(
-          tx => tx.run('INSERT INTO t VALUES (1)').then(() => pause(clock, 200)),
-          options,
-        ),
-      );
-    const writes = Promise.all(Array.from({ length: 80 }, () => write()));
-    expect(await run(write({ timeoutMs: 6000 }))).toBe('LOCK_HELD not-applied');
-    expect(JSON.stringify(node.health().problems)).toMatch(/WRITE_LOCK_HELD.*faster than they run/);
-    const outcomes = await run(writes);
-    expect(new Set(outcomes)).toEqual(new Set(['ok', 'LOCK_HELD not-applied']));
-    expect(await run(db.all('SELECT * FROM t'))).toHaveLength(outcomes.lastIndexOf('ok') + 1);
-  },
-);
+test('transactions that time out behind many others keep the released code, and name the overload', async () => {
+  const { clock, cluster, run } = await virtualCluster(1);
+  const node = cluster.node(1);
+  const db = database(node);
+  await run(db.run('CREATE TABLE t (n)'));
+  const write = (options = {}) =>
+    outcomeOf(
+      db.transaction(
+        tx => tx.run('INSERT INTO t VALUES (1)').then(() => pause(clock, 200)),
+        options,
+      ),
+    );
+  const writes = Promise.all(Array.from({ length: 80 }, () => write()));
+  expect(await run(write({ timeoutMs: 6000 }))).toBe('LOCK_HELD not-applied');
+  expect(JSON.stringify(node.health().problems)).toMatch(/WRITE_LOCK_HELD.*faster than they run/);
+  const outcomes = await run(writes);
+  expect(new Set(outcomes)).toEqual(new Set(['ok', 'LOCK_HELD not-applied']));
+  expect(await run(db.all('SELECT * FROM t'))).toHaveLength(outcomes.lastIndexOf('ok') + 1);
+});

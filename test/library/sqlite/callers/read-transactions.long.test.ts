@@ -5,7 +5,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { libsqlClient } from '../../../../src/library/sqlite/index.ts';
 import { until } from '../../../support/process-wait.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { fileCluster } from '../database.ts';
 
 const ALL = 'SELECT * FROM t';
@@ -19,7 +18,7 @@ async function setUp(ids = [1], options = {}) {
   return { cluster, db, node, client: libsqlClient(node, { holdMs: 100_000 }) };
 }
 
-describe.runIf(HAS_SQLITE)('a read transaction', { timeout: 120_000 }, () => {
+describe('a read transaction', { timeout: 120_000 }, () => {
   test('a read transaction keeps its rows while others write, and sees no draft', async () => {
     const { db, node, client } = await setUp();
     const writer = await libsqlClient(node, { holdMs: 100_000 }).transaction();

@@ -6,7 +6,6 @@ import { ResultQueue } from '../../../../src/library/node/transactions/result-qu
 import { writerOf } from '../../../../src/library/node/transactions/writer.ts';
 import { database, libsqlClient, withRequest } from '../../../../src/library/sqlite/index.ts';
 import { VirtualClock } from '../../../../src/verify/testing/virtual-clock.ts';
-import { hasSqlite } from '../../../support/requirements.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 
 const INSERT = 'INSERT INTO t VALUES (1)';
@@ -32,7 +31,7 @@ async function serving(role = 'follower') {
   return { clock, cluster, run, node, db, pages, burst, behindPages };
 }
 
-describe.skipIf(!hasSqlite())('results', () => {
+describe('results', () => {
   test('results reach each caller in a task of its own', async () => {
     const { run, db } = await serving();
     const steps: string[] = [];

@@ -3,7 +3,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
 import { database, libsqlClient, withRequest } from '../../../../src/library/sqlite/index.ts';
-import { hasSqlite } from '../../../support/requirements.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 
 const ADD = 'INSERT INTO t DEFAULT VALUES';
@@ -26,7 +25,7 @@ async function setUp(messageMs = 1) {
   return { clock, cluster, run, node, db, client, caller, send, count };
 }
 
-describe.skipIf(!hasSqlite())('a shared client', () => {
+describe('a shared client', () => {
   test('a shared client keeps the transaction and the counters of a script across other waits', async () => {
     const { clock, node, run, db, caller, send } = await setUp();
     const warn = vi.spyOn(node.inspector, 'warn');
@@ -156,7 +155,7 @@ describe.skipIf(!hasSqlite())('a shared client', () => {
   });
 });
 
-describe.skipIf(!hasSqlite())('a failed transaction', () => {
+describe('a failed transaction', () => {
   test.each([
     ['BEGIN', 'COMMIT'],
     ['BEGIN', 'COMMIT', 'ROLLBACK'],

@@ -4,7 +4,6 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { runHere } from '../../../cli/program.ts';
-import { hasSqlite } from '../../../support/requirements.ts';
 import { BackedUpCluster, DAY, shiftClock } from './cluster.ts';
 
 const ROWS = 'SELECT n FROM t ORDER BY rowid';
@@ -40,7 +39,7 @@ class Boots {
   }
 }
 
-describe.skipIf(!hasSqlite())('after a boot with a clock', { timeout: 120_000 }, () => {
+describe('after a boot with a clock', { timeout: 120_000 }, () => {
   test.each([
     ['before the last backup', -20 * DAY],
     ['before the last write', -8 * DAY],

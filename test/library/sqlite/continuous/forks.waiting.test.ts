@@ -6,7 +6,6 @@ import { describe, expect, test } from 'vitest';
 import { CATALOGS } from '../../../../src/library/node/backups/catalog.ts';
 import { runHere } from '../../../cli/program.ts';
 import { until } from '../../../support/process-wait.ts';
-import { hasSqlite } from '../../../support/requirements.ts';
 import { BackedUpCluster } from './cluster.ts';
 
 const ROWS = 'SELECT n FROM t ORDER BY rowid';
@@ -38,7 +37,7 @@ async function nextBackups(cluster: BackedUpCluster, count: number): Promise<voi
   for (let i = 0; i < count; i++) await cluster.withBackup(async () => {});
 }
 
-describe.skipIf(!hasSqlite())('a backup location', { timeout: 120_000 }, () => {
+describe('a backup location', { timeout: 120_000 }, () => {
   test('keeps both histories of a rollback, and all their files until one is chosen', async () => {
     const { cluster, snapshot } = await withSnapshot();
     await cluster.startAll();

@@ -11,7 +11,7 @@ import { endWithThisProcess } from '../../../support/process-children.ts';
 import { freePorts } from '../../../support/process-ports.ts';
 import { until } from '../../../support/process-wait.ts';
 import { onQuietMachine } from '../../../support/proof.ts';
-import { hasProgram, hasSqlite } from '../../../support/requirements.ts';
+import { hasProgram } from '../../../support/requirements.ts';
 
 const PAGE = 'docs/operate/library-backup.md';
 const [, turnOn] = samplesOf(PAGE, 'js').map(({ text }) => text);
@@ -53,7 +53,7 @@ async function ask(server: RunningProgram, code: string): Promise<unknown> {
   return JSON.parse(server.output);
 }
 
-test.skipIf(!hasSqlite() || !hasProgram('minio'))(
+test.skipIf(!hasProgram('minio'))(
   'undo a DELETE, lose the only node with its disk, and restore to a time',
   async () => {
     await using minio = await startMinio();
@@ -143,7 +143,7 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
   240_000,
 );
 
-test.skipIf(!hasSqlite() || !hasProgram('minio'))(
+test.skipIf(!hasProgram('minio'))(
   "the guide's cluster.js imports a file, and restores it from the bucket of its environment",
   async () => {
     await using minio = await startMinio();

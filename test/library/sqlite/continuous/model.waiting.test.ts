@@ -9,7 +9,6 @@ import { expect, test } from 'vitest';
 import { seededRandom } from '../../../../src/verify/testing/virtual-clock.ts';
 import { until } from '../../../support/process-wait.ts';
 import { sampledInCi } from '../../../support/proof.ts';
-import { hasSqlite } from '../../../support/requirements.ts';
 import { BackedUpCluster, DAY, shiftClock } from './cluster.ts';
 
 /** The table has no key, so that the test also depends on row ids. */
@@ -270,7 +269,7 @@ const seeds = chosen
   ? [Number.parseInt(chosen, 10)]
   : sampledInCi([1, 2, 3, 4, 5, 6], seed => seed === 1);
 
-test.skipIf(!hasSqlite()).each(seeds)(
+test.each(seeds)(
   'seed %i: random points have exactly their rows',
   async seed => {
     const run = new Run(seed);

@@ -10,7 +10,7 @@ import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { textOf } from '../../../compat/docs/pages.ts';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
 import { seedRange } from '../../../support/proof.ts';
-import { hasProgram, hasSqlite } from '../../../support/requirements.ts';
+import { hasProgram } from '../../../support/requirements.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
 import { installIn, PRISMA_VERSION } from '../orms/packages.ts';
 import { DIFFERENCES } from './differences.ts';
@@ -43,7 +43,7 @@ test('the manual lists the tested versions, and each of its differences has a ca
   expect(documented()).toEqual(called);
 });
 
-describe.runIf(hasSqlite() && hasProgram('c++'))('a replacement', { timeout: 600_000 }, () => {
+describe.runIf(hasProgram('c++'))('a replacement', { timeout: 600_000 }, () => {
   let packages: string;
   beforeAll(async () => {
     packages = temporaryDirectory();

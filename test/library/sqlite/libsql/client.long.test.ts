@@ -15,7 +15,6 @@ import {
 import { kontikiDialect } from '../../../../src/library/sqlite/kysely.ts';
 import { testCluster } from '../../../../src/verify/testing/index.ts';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { fileCluster, memoryCluster } from '../database.ts';
 import { REBUILD, SCHEMA } from './serve.ts';
 
@@ -33,7 +32,7 @@ async function virtual() {
   return { cluster, db, client, count, run: (text: string) => cluster.run(client.execute(text)) };
 }
 
-describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
+describe('libsqlClient()', { timeout: 60_000 }, () => {
   test('libsqlClient() commits no statement that has waited for a failed BEGIN', async () => {
     const { cluster, client, run, count } = await virtual();
     cluster.partition([2, 3]);
@@ -175,7 +174,7 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('the other drivers', { timeout: 60_000 }, () => {
+describe('the other drivers', { timeout: 60_000 }, () => {
   test('the other drivers answer PRAGMAs that only read, and let no write use them', async () => {
     const cluster = await fileCluster({}, [1]);
     const db = cluster.db(1);

@@ -3,10 +3,9 @@
 import { expect, test } from 'vitest';
 import { devCluster } from '../../../../src/library/entry/index.ts';
 import { database, libsqlHandler, sqliteDatabase } from '../../../../src/library/sqlite/index.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { SCHEMA, TOKEN } from './serve.ts';
 
-test.runIf(HAS_SQLITE).each([
+test.each([
   ['INSERT INTO users (email) VALUES (?) RETURNING id', 5],
   ['SELECT json(?)', 2],
 ])('only the bad request of the handler fails: %s', async (sql, users) => {

@@ -7,7 +7,6 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { runHere } from '../../../cli/program.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { memoryCluster } from '../database.ts';
 import { SCHEMA, serve, TOKEN } from './serve.ts';
 
@@ -41,7 +40,7 @@ async function open() {
   };
 }
 
-describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
+describe('libsqlHandler()', { timeout: 60_000 }, () => {
   test('libsqlHandler() needs its token on node:http, behind express.json() and as fetch', async () => {
     const { cluster, handler, url } = await open();
     for (const options of [undefined, {}, { token: '' }, { token: 'short' }])

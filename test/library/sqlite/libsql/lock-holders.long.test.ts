@@ -7,7 +7,6 @@ import { writerOf } from '../../../../src/library/node/transactions/writer.ts';
 import { database, libsqlClient, libsqlHandler } from '../../../../src/library/sqlite/index.ts';
 import { SqlDraft } from '../../../../src/library/sqlite/machine/drafts.ts';
 import { until } from '../../../support/process-wait.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { memoryCluster } from '../database.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 import { serve, TOKEN } from './serve.ts';
@@ -44,7 +43,7 @@ async function setUp(way = 'client', options = {}) {
   return { clock, run, node, client, fetch, rows, slowDown };
 }
 
-describe.runIf(HAS_SQLITE).each(['client', 'handler'])('the %s', { timeout: 60_000 }, way => {
+describe.each(['client', 'handler'])('the %s', { timeout: 60_000 }, way => {
   test.each(['batch', 'migrate'] as const)('commits a slow %s() once', async method => {
     const { run, client, rows, slowDown } = await setUp(way);
     slowDown();
@@ -76,7 +75,7 @@ describe.runIf(HAS_SQLITE).each(['client', 'handler'])('the %s', { timeout: 60_0
   });
 });
 
-describe.runIf(HAS_SQLITE)('a client that leaves', { timeout: 60_000 }, () => {
+describe('a client that leaves', { timeout: 60_000 }, () => {
   const post = (sql: string, { signal }: AbortController) => ({
     method: 'POST',
     headers: { authorization: `Bearer ${TOKEN}` },
@@ -114,7 +113,7 @@ describe.runIf(HAS_SQLITE)('a client that leaves', { timeout: 60_000 }, () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('a write of the outer client', { timeout: 60_000 }, () => {
+describe('a write of the outer client', { timeout: 60_000 }, () => {
   async function routes() {
     const { clock, run, client, rows } = await setUp();
     /** Without `workMs`, the transaction awaits the write. */
@@ -147,18 +146,15 @@ describe.runIf(HAS_SQLITE)('a write of the outer client', { timeout: 60_000 }, (
   });
 });
 
-test.skipIf(!HAS_SQLITE)(
-  'a pipeline commits no statement that follows its failed BEGIN',
-  async () => {
-    const { clock, run, node, fetch, rows } = await setUp();
-    const held = database(node).transaction(() => pause(clock, 14_000), { holdMs: 30_000 });
-    const requests = ['BEGIN', ADD, 'ROLLBACK'].map(sql => ({ type: 'execute', stmt: { sql } }));
-    const sent = fetch('http://127.0.0.1/v2/pipeline', {
-      method: 'POST',
-      headers: { authorization: `Bearer ${TOKEN}` },
-      body: JSON.stringify({ requests }),
-    });
-    await run(Promise.all([held, sent]));
-    expect(await rows()).toEqual([]);
-  },
-);
+test('a pipeline commits no statement that follows its failed BEGIN', async () => {
+  const { clock, run, node, fetch, rows } = await setUp();
+  const held = database(node).transaction(() => pause(clock, 14_000), { holdMs: 30_000 });
+  const requests = ['BEGIN', ADD, 'ROLLBACK'].map(sql => ({ type: 'execute', stmt: { sql } }));
+  const sent = fetch('http://127.0.0.1/v2/pipeline', {
+    method: 'POST',
+    headers: { authorization: `Bearer ${TOKEN}` },
+    body: JSON.stringify({ requests }),
+  });
+  await run(Promise.all([held, sent]));
+  expect(await rows()).toEqual([]);
+});

@@ -4,7 +4,6 @@ import { describe, expect, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
 import { database, withMigrationLock } from '../../../../src/library/sqlite/index.ts';
 import { giveCrashHints } from '../../../support/crash-hints.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { freezableCluster } from '../freezable-cluster.ts';
 
 const ADD = 'INSERT INTO t VALUES (1)';
@@ -35,7 +34,7 @@ async function open() {
   return { ...cluster, nodeOf, start, hang, timeOf, emptyStart };
 }
 
-describe.runIf(HAS_SQLITE)('a start that changes no schema', () => {
+describe('a start that changes no schema', () => {
   test('delays no other writer beyond its own transactions', async () => {
     const { clock, nodeOf, run, start, timeOf } = await open();
     const db = database(nodeOf(1));
@@ -126,7 +125,7 @@ describe.runIf(HAS_SQLITE)('a start that changes no schema', () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('withMigrationLock()', () => {
+describe('withMigrationLock()', () => {
   test('without a name gives up behind one holder, and says which', async () => {
     const { nodeOf, run, hang } = await open();
     await hang(1);

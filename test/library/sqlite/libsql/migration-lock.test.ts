@@ -7,7 +7,6 @@ import {
   withMigrationLock,
   withRequest,
 } from '../../../../src/library/sqlite/index.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { memoryCluster } from '../database.ts';
 import { REBUILD, SCHEMA, TOKEN } from './serve.ts';
 
@@ -23,7 +22,7 @@ async function open() {
   return { cluster, db, http, plain, count, client: libsqlClient(cluster.nodes[0]!) };
 }
 
-describe.runIf(HAS_SQLITE)('other clients within withMigrationLock()', () => {
+describe('other clients within withMigrationLock()', () => {
   test.each(['client', 'http', 'plain'] as const)(
     '%s has foreign keys off until the callback ends',
     async name => {

@@ -8,7 +8,6 @@ import {
   withMigrationLock,
   withRequest,
 } from '../../../../src/library/sqlite/index.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 
 const CREATE = 'CREATE TABLE IF NOT EXISTS posts (title)';
@@ -45,7 +44,7 @@ async function open() {
   return { clock, cluster, run, db, start, pausesWrites };
 }
 
-describe.runIf(HAS_SQLITE)('withMigrationLock() with a release', () => {
+describe('withMigrationLock() with a release', () => {
   test('stops writers for a new name, and not for the same name again', async () => {
     const { run, pausesWrites } = await open();
     expect(await run(pausesWrites('v1', 2)), 'a restart').toBe(false);

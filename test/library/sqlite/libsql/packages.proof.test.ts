@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { installIn } from '../orms/packages.ts';
 import { TOKEN } from './serve.ts';
 
@@ -120,7 +119,7 @@ async function runWith(program: string, ...packages: string[]): Promise<unknown>
   return JSON.parse(stdout.trim().split('\n').at(-1)!);
 }
 
-describe.runIf(HAS_SQLITE)('stock packages', { timeout: 600_000 }, () => {
+describe('stock packages', { timeout: 600_000 }, () => {
   test.each([
     ['0.45', '0.31'],
     ['1.0.0-rc.6', '1.0.0-rc.6'],

@@ -8,7 +8,6 @@ import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
 import { ProcessSnapshots } from '../../../../src/library/sqlite/storage/process-snapshots.ts';
 import { ReportProcesses } from '../../../../src/library/sqlite/storage/report-processes.ts';
 import { until } from '../../../support/process-wait.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { fileCluster } from '../database.ts';
 import { SCHEMA, serve, TOKEN } from './serve.ts';
 
@@ -24,7 +23,7 @@ async function setUp() {
   return { cluster, config, handler, reports, client: createClient(config) };
 }
 
-describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
+describe('a read over a socket', { timeout: 60_000 }, () => {
   test('a read over a socket has the results and errors of a read in the process', async () => {
     const { config, handler, client } = await setUp();
     const local = createClient({ ...config, fetch: handler.fetch });
@@ -76,7 +75,7 @@ describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('a read transaction over a socket', { timeout: 60_000 }, () => {
+describe('a read transaction over a socket', { timeout: 60_000 }, () => {
   const SLOW = `${ENDLESS} SELECT count(*) FROM n`;
   const COUNT = 'SELECT count(*) AS n FROM posts';
 

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { runMigrations } from '../../../../src/library/app/run-migrations.ts';
-import { hasSqlite } from '../../../support/requirements.ts';
 import { memoryCluster } from '../database.ts';
 
 const REBUILD = (columns: string): string[] => [
@@ -20,7 +19,7 @@ async function warningsOf(statements: readonly string[]): Promise<string[]> {
   return log.filter(line => line.includes('has removed'));
 }
 
-describe.runIf(hasSqlite())('a migration', () => {
+describe('a migration', () => {
   test.each([
     ['the column users.phone', REBUILD('email')],
     ['the column users.phone', REBUILD('email, NULL AS mobile')],

@@ -14,7 +14,6 @@ import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
 import { seedRange } from '../../../support/proof.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { memoryCluster } from '../database.ts';
 import { REBUILD, SCHEMA, serve, TOKEN } from './serve.ts';
 
@@ -128,7 +127,7 @@ function comparable(result: ResultSet, input: unknown): unknown {
   ];
 }
 
-test.runIf(HAS_SQLITE).each(seedsIn(seedRange({ ci: '1', proof: '1-5' })))(
+test.each(seedsIn(seedRange({ ci: '1', proof: '1-5' })))(
   "both clients give the results and errors of libSQL's file, with seed %i",
   { timeout: 120_000 },
   async seed => {

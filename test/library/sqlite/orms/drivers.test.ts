@@ -14,7 +14,6 @@ import {
 } from '../../../../src/library/sqlite/index.ts';
 import { testCluster } from '../../../../src/verify/testing/index.ts';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { memoryCluster } from '../database.ts';
 import { SCHEMA } from '../libsql/serve.ts';
 
@@ -37,7 +36,7 @@ async function open() {
   return { cluster, Database, db, call, count };
 }
 
-describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
+describe('sqlite3Driver()', () => {
   test('sqlite3Driver() runs calls that are made together in order, with the values of sqlite3', async () => {
     const { cluster, call } = await open();
     const calls = [
@@ -155,7 +154,7 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('for Prisma', () => {
+describe('for Prisma', () => {
   test('a migration is applied once, and all or none', async () => {
     const { cluster, db, log } = await memoryCluster(1);
     const folder = temporaryDirectory();
@@ -248,15 +247,12 @@ describe.runIf(HAS_SQLITE)('for Prisma', () => {
   });
 });
 
-test.skipIf(!HAS_SQLITE)(
-  'sqlite3Driver() refuses to be opened as a bundled TypeORM 0.3 does it',
-  async () => {
-    const { cluster } = await memoryCluster(1);
-    const loadDependencies = () => sqlite3Driver(cluster).verbose();
-    const createDatabaseConnection = ({ Database }: Sqlite3Driver) => new Database('any');
-    expect(() => createDatabaseConnection(loadDependencies())).toThrow('typeormDataSource()');
-    // An application may have a function with one of these names.
-    createDatabaseConnection(sqlite3Driver(cluster).verbose()).close();
-    new (loadDependencies().Database)('any').close();
-  },
-);
+test('sqlite3Driver() refuses to be opened as a bundled TypeORM 0.3 does it', async () => {
+  const { cluster } = await memoryCluster(1);
+  const loadDependencies = () => sqlite3Driver(cluster).verbose();
+  const createDatabaseConnection = ({ Database }: Sqlite3Driver) => new Database('any');
+  expect(() => createDatabaseConnection(loadDependencies())).toThrow('typeormDataSource()');
+  // An application may have a function with one of these names.
+  createDatabaseConnection(sqlite3Driver(cluster).verbose()).close();
+  new (loadDependencies().Database)('any').close();
+});

@@ -10,7 +10,6 @@ import {
   withRequest,
 } from '../../../../src/library/sqlite/index.ts';
 import { testCluster } from '../../../../src/verify/testing/index.ts';
-import { HAS_SQLITE } from '../bank.ts';
 
 type Run = (sql: string) => Promise<unknown>;
 interface Driver {
@@ -64,7 +63,7 @@ async function open(connect: Connect, holdMs = 5000) {
   return { cluster, node, db, within, pause, count, log };
 }
 
-describe.runIf(HAS_SQLITE).each(Object.entries({ sqlite3, prisma }))('%s', (_, connect) => {
+describe.each(Object.entries({ sqlite3, prisma }))('%s', (_, connect) => {
   test.each<[string, (db: Driver, own: Run) => Promise<unknown>]>([
     ['a write', (db, own) => own(ADD).then(() => db.run(ADD))],
     ['a read and a write', db => db.run('SELECT * FROM items').then(() => db.run(ADD))],
@@ -130,7 +129,7 @@ describe.runIf(HAS_SQLITE).each(Object.entries({ sqlite3, prisma }))('%s', (_, c
   });
 });
 
-test.runIf(HAS_SQLITE)("an awaited write also fails at Prisma's own time limit", async () => {
+test("an awaited write also fails at Prisma's own time limit", async () => {
   const { cluster, db, within, pause, count } = await open(prisma, 8000);
   const ended = within(tx => Promise.all([db.run(ADD), pause(5000).then(tx.rollback)]));
   expect(await cluster.run(ended)).toContain('ran out of time');

@@ -5,7 +5,6 @@ import type { Worker } from '../../../../bench/peers/worker.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
 import { until } from '../../../support/process-wait.ts';
 import { onQuietMachine, sampledInCi } from '../../../support/proof.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { CHECKS } from './checks.ts';
 import { ORMS } from './orms.ts';
 import { installIn, PRISMA_VERSION } from './packages.ts';
@@ -50,7 +49,7 @@ async function commitMore(replicas: Worker[]): Promise<Seen[]> {
   return until('each replica commits transactions', check, WAIT_MS);
 }
 
-describe.runIf(HAS_SQLITE)('the guide to ORMs', { timeout: 300_000 }, () => {
+describe('the guide to ORMs', { timeout: 300_000 }, () => {
   let folder: string;
   beforeAll(() => installIn((folder = temporaryDirectory()), PACKAGES), 600_000);
   afterAll(() => removeDirectory(folder), WAIT_MS);

@@ -7,7 +7,7 @@ import { database, sqliteDatabase } from '../../../../src/library/sqlite/index.t
 import { seededRandom, VirtualClock } from '../../../../src/verify/testing/virtual-clock.ts';
 import { until } from '../../../support/process-wait.ts';
 import { openInVirtualThread, testMode } from '../../../support/virtual-thread.ts';
-import { balances, bank, FileCluster, HAS_SQLITE, TRANSFER } from '../bank.ts';
+import { balances, bank, FileCluster, TRANSFER } from '../bank.ts';
 
 const MESSAGE_MS = 0.25;
 const INSERT = 'INSERT INTO t VALUES (1)';
@@ -57,7 +57,7 @@ function filesWithThread(options = {}): FileCluster {
   return new FileCluster(options, [1]);
 }
 
-describe.runIf(HAS_SQLITE)('a leader whose service is blocked', () => {
+describe('a leader whose service is blocked', () => {
   test('delays no call of the other nodes for five seconds', async () => {
     const { clock, run, leader, followers } = await withBlockedLeader();
     const times: number[] = [];
@@ -125,7 +125,7 @@ describe.runIf(HAS_SQLITE)('a leader whose service is blocked', () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('a node with `thread`', () => {
+describe('a node with `thread`', () => {
   test('compacts its log only up to what the machine has flushed', async () => {
     const cluster = filesWithThread({ snapshotCount: 10, trailingEntries: 1 });
     const machine = bank();

@@ -6,7 +6,6 @@ import { describe, expect, test } from 'vitest';
 import { Authority, hasOpenssl } from '../../../support/certificates.ts';
 import { until } from '../../../support/process-wait.ts';
 import { onQuietMachine } from '../../../support/proof.ts';
-import { HAS_SQLITE } from '../bank.ts';
 import { Bank, IDS, WAIT_MS } from '../process-bank.ts';
 
 const INSERT = 'INSERT INTO t VALUES (1)';
@@ -25,7 +24,7 @@ async function start() {
   return { cluster, leader, followers, ready };
 }
 
-describe.runIf(HAS_SQLITE && hasOpenssl())('members with `thread`', { timeout: 300_000 }, () => {
+describe.runIf(hasOpenssl())('members with `thread`', { timeout: 300_000 }, () => {
   test("read and write without an election while the leader's main thread is blocked", async () => {
     const { cluster, leader, followers } = await start();
     const term = await cluster.call(leader, 'term');

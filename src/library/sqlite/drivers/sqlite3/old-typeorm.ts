@@ -4,11 +4,6 @@
 import util from 'node:util';
 import { invalid } from '../../../../core/base/check-options.ts';
 
-/** The part of `node:util` that Node 20 lacks. */
-interface WithCallSites {
-  getCallSites(frames: number): readonly { scriptName: string; functionName: string }[];
-}
-
 const FRAMES = 8;
 const ignore = (): void => {};
 
@@ -25,7 +20,7 @@ function refuseTypeorm(): void {
 }
 
 function isCalledBy(method: string): boolean {
-  return (util as unknown as WithCallSites)
+  return util
     .getCallSites(FRAMES)
     .some(
       ({ scriptName, functionName }) =>

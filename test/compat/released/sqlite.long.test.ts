@@ -1,4 +1,4 @@
-// sqliteDatabase() with nodes and logs of release 0.7, for the statements whose results 0.8 has corrected.
+// sqliteDatabase() with a log of release 0.7, for the statements whose results 0.8 has corrected.
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,6 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import * as kontiki from '../../../src/library/entry/index.ts';
 import * as sqlite from '../../../src/library/sqlite/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
-import { until } from '../../support/process-wait.ts';
 import { buildReleased, hasHistory } from '../../support/released.ts';
 import { hasSqlite } from '../../support/requirements.ts';
 
@@ -22,8 +21,6 @@ const SCHEMA = `${JOBS}; ${INDEXES}; CREATE TABLE picks (job); CREATE VIRTUAL TA
 /** Picks job 87 in format 8, and job 7 with the statistics that the old table has left. */
 const REBUILD_AND_PICK = `ANALYZE; ALTER TABLE jobs RENAME TO old; ${JOBS}; INSERT INTO jobs SELECT * FROM old; DROP TABLE old;
   ${INDEXES}; INSERT INTO picks SELECT id FROM jobs WHERE queue = 7 AND state = 'new' AND priority > 0 LIMIT 1`;
-const DEFERRED_REBUILD = `PRAGMA defer_foreign_keys = ON; CREATE TABLE next (id INTEGER PRIMARY KEY);
-  INSERT INTO next SELECT * FROM teams; DROP TABLE teams; ALTER TABLE next RENAME TO teams; PRAGMA defer_foreign_keys = OFF`;
 
 async function clusterOf(size: number) {
   const load = async (entry: string) => import(await buildReleased('be93170', entry));
@@ -75,54 +72,5 @@ describe.runIf(hasSqlite() && hasHistory())('sqliteDatabase() of 0.7', { timeout
     const db = await start(1, CURRENT);
     expect(await picksIn(db)).toEqual(picks);
     expect(await db.values('SELECT * FROM grants')).toEqual([[1]]);
-  });
-
-  test('shares single statements and reads with new nodes', async () => {
-    const { previous, start } = await clusterOf(3);
-    const clients = await Promise.all([start(1, previous), start(2, CURRENT), start(3, CURRENT)]);
-    await clients[0].exec('CREATE TABLE counter AS SELECT 0 AS n');
-    const counts: number[] = [];
-    const count = async (db: sqlite.SqlClient, i: number) => {
-      for (let round = 0; round < 20; round++) {
-        const n = Number(await db.values('UPDATE counter SET n = n + 1 RETURNING n'));
-        counts.push(n);
-        const seen = await clients[(i + 1) % 3]!.values('SELECT n FROM counter');
-        expect(Number(seen)).toBeGreaterThanOrEqual(n);
-      }
-    };
-    await Promise.all(clients.map(count));
-    clients[0] = await start(1, CURRENT);
-    await Promise.all(clients.map(count));
-    expect(counts.sort((a, b) => a - b)).toEqual(Array.from({ length: 120 }, (_, i) => i + 1));
-  });
-
-  test('agrees with a new node, and the corrections begin when the upgrade is finished', async () => {
-    const { previous, start } = await clusterOf(2);
-    const [old, db] = await Promise.all([start(1, previous), start(2, CURRENT)]);
-    await old.exec(`${SCHEMA}; ${REBUILD_AND_PICK}`);
-    await db.exec(REBUILD_AND_PICK);
-    await db.transaction(async tx => {
-      await tx.exec(
-        `BEGIN; INSERT INTO search VALUES ('a'); ANALYZE; INSERT INTO search VALUES ('b'); COMMIT`,
-      );
-      await tx.run(`INSERT INTO search VALUES ('c')`);
-    });
-    await expect(db.exec(DEFERRED_REBUILD)).rejects.toThrow('upgrade is finished');
-    for (const client of [old, db]) {
-      expect(await picksIn(client)).toEqual([87, 87]);
-      expect(await client.values('PRAGMA quick_check')).toEqual([['ok']]);
-    }
-    const updated = await start(1, CURRENT);
-    await until(
-      'the upgrade is finished',
-      () =>
-        db.exec(DEFERRED_REBUILD).then(
-          () => true,
-          () => false,
-        ),
-      90_000,
-    );
-    await db.exec(REBUILD_AND_PICK);
-    for (const client of [updated, db]) expect(await picksIn(client)).toEqual([87, 87, 7]);
   });
 });

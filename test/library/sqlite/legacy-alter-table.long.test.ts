@@ -2,10 +2,9 @@
 
 import { describe, expect, test } from 'vitest';
 import { libsqlClient } from '../../../src/library/sqlite/index.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { hasSqlite } from '../../support/requirements.ts';
 import { BackedUpCluster } from './continuous/cluster.ts';
-import { fileCluster, memoryCluster } from './database.ts';
+import { memoryCluster } from './database.ts';
 
 const ON = 'PRAGMA legacy_alter_table = ON';
 const OFF = 'PRAGMA legacy_alter_table = OFF';
@@ -52,20 +51,5 @@ describe.runIf(hasSqlite())('PRAGMA legacy_alter_table', { timeout: 120_000 }, (
     await db.exec('DROP VIEW of_b');
     await db.run(rename('c'));
     expect(await db.values(UNCHANGED)).toEqual([]);
-  });
-
-  test('is refused while members of 0.10 may have to repeat it', async () => {
-    bootstrapInFormat(11);
-    const cluster = await fileCluster({ finishUpgrade: false }, [1]);
-    const [db, client] = [cluster.db(1), libsqlClient(cluster.sql(1))];
-    await db.exec(SCHEMA);
-    const refusal = /legacy_alter_table before the cluster's upgrade/;
-    await expect(client.execute(ON)).rejects.toThrow(refusal);
-    await expect(db.exec(`${ON}; ${rename('a')}`)).rejects.toThrow(refusal);
-    await expect(
-      db.transaction(tx => libsqlClient(tx).executeMultiple(`${ON}; ${rename('a')}`)),
-    ).rejects.toThrow(refusal);
-    await client.executeMultiple(`${OFF}; ${rename('a')}`);
-    expect(await db.values(UNCHANGED)).toEqual([['of_b'], ['of_c']]);
   });
 });

@@ -9,7 +9,6 @@ import {
   sqliteMachine,
 } from '../../../src/library/sqlite/index.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { until } from '../../support/process-wait.ts';
 import {
   balances,
@@ -70,18 +69,6 @@ describe.skipIf(!HAS_SQLITE)('migrations', { timeout: 180_000 }, () => {
     const cluster = new FileCluster();
     cluster.machine = rebuilding(REBUILT);
     for (const node of await cluster.startAll()) expect(await node.read(authors)).toEqual([[1n]]);
-  });
-
-  test('rebuild no table before the upgrade is finished', async () => {
-    bootstrapInFormat(7);
-    const cluster = new FileCluster({ finishUpgrade: false }, [1]);
-    cluster.machine = rebuilding(REBUILT.slice(0, 2));
-    await cluster.startAll();
-    cluster.machine = rebuilding(REBUILT);
-    const node = await cluster.restart(1);
-    expect(await node.read(authors)).toEqual([[1n], [2n]]);
-    const plans = node.read(({ db }) => db.prepare('SELECT plan FROM users').all(), SOON);
-    await expect(plans).rejects.toThrow('upgrade to Kontiki 0.7 is not finished');
   });
 
   test('name their mistakes before the node starts', () => {

@@ -1,7 +1,6 @@
 // KONTIKI_SEED=501-1000 npx vitest run test/library/sqlite/model.long.test.ts runs other seeds.
 
 import { describe, test } from 'vitest';
-import { buildReleased, hasHistory } from '../../support/released.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 import { HAS_SQLITE } from './bank.ts';
 import { runModel } from './model/run.ts';
@@ -13,9 +12,4 @@ const SEEDS = CHOSEN === undefined ? [...seedsIn('7-8'), ...KEPT] : seedsIn(CHOS
 
 describe.runIf(HAS_SQLITE)('the results of a plain SQLite', { timeout: 120_000 }, () => {
   test.each(SEEDS)('come from three nodes, with seed %i', seed => runModel(seed));
-
-  test.runIf(hasHistory()).each(SEEDS.filter(seed => seed % 8 === 0))(
-    'come from nodes beside the engine of 0.7, with seed %i',
-    async seed => runModel(seed, await import(await buildReleased('be93170', 'sqlite/index'))),
-  );
 });

@@ -31,10 +31,7 @@ describe.runIf(HAS_SQLITE)('a script', () => {
     const db = (await fileCluster({}, [1])).db(1);
     await db.exec('CREATE TABLE deploys AS SELECT 0 AS failed, 1 AS rollback');
     expect(await db.all('SELECT * FROM deploys WHERE failed OR rollback')).toHaveLength(1);
-    const outcome = await db
-      .run('DELETE FROM deploys WHERE failed OR rollback')
-      .then(() => 'deleted', String);
-    expect(outcome).toBe('deleted');
+    expect((await db.run('DELETE FROM deploys WHERE failed OR rollback')).changes).toBe(1);
     await expect(db.run('UPDATE OR/**/ROLLBACK deploys SET failed = 1')).rejects.toThrow(
       'use ABORT',
     );

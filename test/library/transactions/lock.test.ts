@@ -134,15 +134,6 @@ describe('a writer', () => {
     expect(w.rows).toEqual(['a']);
   });
 
-  test('a writer uses no command of cluster format 9 before the upgrade is finished', async () => {
-    const w = new LoneWriter();
-    w.cluster.hasUnlockedCommits = false;
-    w.other('acquire');
-    w.other('commit', { next: 'pass' });
-    await w.done(w.add('a'));
-    expect(w.sent).toEqual(['acquire', 'pass a']);
-  });
-
   test('a writer refuses a transaction while its node is out of service', async () => {
     const w = new LoneWriter();
     w.cluster.outage = failure('NO_LEADER');
@@ -183,9 +174,6 @@ describe('a writer', () => {
 
   test('an error that is not transient fails the waiting transactions as not applied', async () => {
     const w = new LoneWriter();
-    w.cluster.isSupported = false;
-    expect([await w.done(w.add('a')), w.sent]).toEqual(['VERSION_AHEAD not-applied', []]);
-    w.cluster.isSupported = true;
     w.error = failure('STOPPED', 'unknown');
     const call = w.add('a');
     expect([(await w.msOf(call)) < 200, await call]).toEqual([true, 'STOPPED not-applied']);
@@ -395,7 +383,6 @@ describe('single statements', () => {
 
   test.each([
     [{}, 'takes queue a b,pass c'],
-    [{ hasUnlockedCommits: false }, 'acquire,pass a b c'],
     [{ hasLeader: false }, 'acquire,pass a b c'],
   ])(
     'single statements take a free lock with their commit, but callbacks ask for it first: %j',
@@ -437,8 +424,10 @@ describe('single statements', () => {
 
   test('single statements get no hold for a slow commit', async () => {
     const { w, run } = await caughtUp();
-    Object.assign(w.cluster, { hasUnlockedCommits: false, delayMs: 600 });
+    Object.assign(w.cluster, { hasLeader: false, delayMs: 600 });
     const call = run('a');
+    await w.clock.advance(0);
+    w.cluster.hasLeader = true;
     await w.clock.advance(700);
     w.takeOver();
     w.other('release');

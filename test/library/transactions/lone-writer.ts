@@ -58,8 +58,6 @@ export class LoneWriter {
   readonly discardedAfter: number[] = [];
   readonly cluster = {
     hasLeader: true,
-    isSupported: true,
-    hasUnlockedCommits: true,
     lockRequests: 0,
     /** A node that is no longer a member. */
     removed: 0,
@@ -136,8 +134,6 @@ export class LoneWriter {
       },
       hasLeader: () => cluster.hasLeader,
       isMember: node => node !== cluster.removed,
-      isSupported: () => cluster.isSupported,
-      hasUnlockedCommits: () => cluster.hasUnlockedCommits,
       hasWork: () => false,
       logWritten: () => null,
       lockTable: () => new LockTable(),

@@ -99,12 +99,6 @@ export const SQLITE_MUTANTS: readonly DirectedMutant[] = [
     [IMPORT, 'border of two pieces'],
   ),
   planted(
-    'unlocked-commit-before-the-upgrade',
-    'a statement takes the lock with its commit while nodes of 0.7 may run',
-    ['node/transactions/lock-client', ' && hasUnlockedCommits(),', ','],
-    ['test/library/sqlite/formats.long.test.ts', 'takes the lock'],
-  ),
-  planted(
     'old-log-with-new-plans',
     'a log of 0.7 replays with other results',
     ['sqlite/machine/recording', 'recording.format === undefined', 'false'],

@@ -31,7 +31,7 @@ import {
 } from './user-statement.ts';
 
 /** Each savepoint makes the full-text tables write the rows that they have buffered. */
-export const FLUSH = ['SAVEPOINT buffers', 'RELEASE buffers'] as const;
+const FLUSH = ['SAVEPOINT buffers', 'RELEASE buffers'] as const;
 const HAS_STATISTICS = `SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_stat1'`;
 const HAS_VIRTUAL_TABLE = `SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0`;
 const DEFINITIONS = ['CREATE', 'ALTER', 'DROP', 'ANALYZE'];

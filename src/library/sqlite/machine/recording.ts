@@ -19,7 +19,7 @@ export type Step<Text> = readonly [sql: Text, parameters: SqlParameters, count: 
 /** A stored format. `seed` is there if a statement has used random numbers. */
 export interface Recording<Text = string> {
   readonly time: number;
-  /** The cluster format in which it ran; missing for 8 (loaded-schema.ts). From 9 on, a step may end a deferral. */
+  /** Selects the rules of its replay. It is missing in the entries of cluster format 8 (loaded-schema.ts). */
   readonly format?: 9;
   seed?: string;
   keysOff?: true;

@@ -71,7 +71,7 @@ export function loggedKindOf(sql: string): StatementKind {
   return kind === 'read' && verbOf(sql) === 'WITH' ? 'change' : kind;
 }
 
-/** The text to log. Releases before 0.9 recognize the statements that a node carries out itself only in their usual spelling. */
+/** The text to log. The statements that a node carries out itself get one spelling. */
 export function loggedTextOf(sql: string, kind: StatementKind): string {
   if (kind === 'savepoint') return plainSavepoint(sql)!;
   if (kind === 'deferKeys') return 'PRAGMA defer_foreign_keys = ON';

@@ -11,7 +11,6 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type * as present from '../../../../src/library/entry/index.ts';
 import { CATALOGS } from '../../../../src/library/node/backups/catalog.ts';
 import {
   decodeSegment,
@@ -19,10 +18,8 @@ import {
 } from '../../../../src/library/node/backups/log/segment-format.ts';
 import { sqlite } from '../../../../src/library/sqlite/native.ts';
 import { runHere } from '../../../cli/program.ts';
-import { bootstrapInFormat } from '../../../support/older-format.ts';
 import { until } from '../../../support/process-wait.ts';
 import { sampledInCi } from '../../../support/proof.ts';
-import { buildReleased, hasHistory } from '../../../support/released.ts';
 import { hasSqlite } from '../../../support/requirements.ts';
 import { bank } from '../bank.ts';
 import { BackedUpCluster } from './cluster.ts';
@@ -308,31 +305,5 @@ describe.skipIf(!hasSqlite())('continuous backup', { timeout: 120_000 }, () => {
     );
     await cluster.write('UPDATE t SET n = 2 WHERE rowid = 301');
     expect(await exported(cluster)).toEqual([2]);
-  });
-
-  test.runIf(hasHistory())('0.8 reads the location until the upgrade is finished', async () => {
-    const older: typeof present = await import(await buildReleased('30784ae', 'node/index'));
-    bootstrapInFormat(9);
-    const cluster = await started({ finishUpgrade: false });
-    await cluster.logged(/takes effect when the upgrade is finished/);
-    await cluster.stop();
-    expect(readdirSync(cluster.location)).toEqual(cluster.files('.kbackup'));
-    // A save of 0.8 verifies the whole backup.
-    const copyWithOlder = async () => {
-      const bytes = await older.backupDirectory(cluster.location).load();
-      const backup = Object.assign(bytes!, {
-        cluster: 1,
-        index: 1,
-        createdAt: new Date(),
-        isCurrent: true,
-      });
-      await older.backupDirectory(join(cluster.root, 'copy')).save(backup);
-    };
-    await copyWithOlder();
-    await cluster.withBackup(() => cluster.start(1, { finishUpgrade: true }));
-    await cluster.write(insert(1));
-    await cluster.stop();
-    await expect(copyWithOlder()).rejects.toThrow(/start version 0\.9\.0/);
-    expect(await cluster.exported(new Date(), ROWS)).toEqual([1]);
   });
 });

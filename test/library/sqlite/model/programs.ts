@@ -172,18 +172,14 @@ const TOPICS = {
 } satisfies Record<string, readonly Draw[]>;
 
 type Topic = keyof typeof TOPICS;
-/** Release 0.7 gives SQLite's results for these. */
-const OF_FORMAT_8: readonly Topic[] = ['rows', 'keys', 'schema', 'fullText'];
 
 export class Programs {
   readonly #random: Prng;
   readonly #topics: readonly Topic[];
-  readonly #isFormat8: boolean;
 
-  constructor(random: Prng, isFormat8: boolean) {
-    const all = isFormat8 ? OF_FORMAT_8 : (Object.keys(TOPICS) as Topic[]);
+  constructor(random: Prng) {
+    const all = Object.keys(TOPICS) as Topic[];
     this.#random = random;
-    this.#isFormat8 = isFormat8;
     // With few topics, their statements meet more often.
     this.#topics = random.shuffle(all).slice(0, random.between(2, all.length));
   }
@@ -193,8 +189,7 @@ export class Programs {
     const switchesKeys = this.#topics.includes('keys') && random.chance(0.2);
     if (random.chance(0.2)) {
       const body = this.#statements(random.between(2, 5)).filter(({ values }) => !values);
-      const [first, last] = this.#isFormat8 ? ['SELECT 1', 'SELECT 2'] : ['BEGIN', 'COMMIT'];
-      const own = [{ sql: first! }, ...body.filter(({ sql }) => sql !== PICK), { sql: last! }];
+      const own = [{ sql: 'BEGIN' }, ...body.filter(({ sql }) => sql !== PICK), { sql: 'COMMIT' }];
       return {
         form: 'script',
         steps: switchesKeys ? this.#keySwitch() : own,
@@ -215,26 +210,23 @@ export class Programs {
     const random = this.#random;
     return Array.from({ length: random.between(1, 7 - 2 * depth) }).flatMap((): Step[] => {
       if (depth < 2 && random.chance(0.12)) {
-        const end = random.pick(['return', 'throw', this.#isFormat8 ? 'throw' : 'branch'] as const);
+        const end = random.pick(['return', 'throw', 'branch'] as const);
         return [{ steps: this.#steps(depth + 1), end }];
       }
       if (depth === 0 && random.chance(0.12))
         return [{ sql: `${random.pick(['SAVEPOINT', 'SAVEPOINT', 'ROLLBACK TO', 'RELEASE'])} a` }];
-      const isUnawaited = !this.#isFormat8 && random.chance(0.08);
+      const isUnawaited = random.chance(0.08);
       return this.#statements(1).map(one => (one.sql === PICK ? one : { ...one, isUnawaited }));
     });
   }
 
   #keySwitch(): Statement[] {
     const some = () => this.#statements(this.#random.below(3), PARENT_CHANGES);
-    const withKeys = () => (this.#isFormat8 ? [] : some());
     const body = this.#random.chance(0.7) ? rebuild('users', USERS).map(sql => ({ sql })) : some();
-    return [...withKeys(), { sql: KEYS_OFF }, ...body, { sql: KEYS_ON }, ...withKeys()];
+    return [...some(), { sql: KEYS_OFF }, ...body, { sql: KEYS_ON }, ...some()];
   }
 
   #comparable(sql: string): string {
-    // A node of 0.7 can stop after a rollback that follows a write to a new full-text table.
-    if (this.#isFormat8 && sql.startsWith('CREATE VIRTUAL')) return 'SELECT 1';
     // FTS4 sets last_insert_rowid() to 0 whenever it writes its buffered rows, so a run has only one of the two.
     return this.#topics.length % 2 === 0
       ? sql.replace('fts4', 'fts5')

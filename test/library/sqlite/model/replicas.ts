@@ -4,15 +4,17 @@
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { describeMachine } from '../../../../src/library/node/interfaces/description.ts';
-import type * as Release from '../../../../src/library/sqlite/index.ts';
+import {
+  database,
+  type SqlClient,
+  type SqliteDatabase,
+  sqliteDatabase,
+} from '../../../../src/library/sqlite/index.ts';
 import { type NativeDatabase, sqlite } from '../../../../src/library/sqlite/native.ts';
 import type { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { TestCluster } from '../../../../src/verify/testing/test-cluster.ts';
-import { bootstrapInFormat } from '../../../support/older-format.ts';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
 import { stateOf, withImage } from './plain.ts';
-
-export type Engine = Pick<typeof Release, 'database' | 'sqliteDatabase'>;
 
 export const IDS: readonly number[] = [1, 2, 3];
 const OFTEN = ['read', 'drop the draft', 'commit by the timer', 'scan', 'wait', 'reopen'] as const;
@@ -24,40 +26,35 @@ export function drawFault(random: Prng): Fault {
 }
 
 interface Replica {
-  readonly machine: Release.SqliteDatabase;
+  readonly machine: SqliteDatabase;
   readonly directory: string | null;
 }
 
 export class Replicas {
-  readonly cluster: TestCluster<Release.SqliteDatabase>;
+  readonly cluster: TestCluster<SqliteDatabase>;
   /** The states that reads have seen during transactions. */
   readonly reads: string[][] = [];
   readonly #random: Prng;
-  readonly #engines: readonly Engine[];
   readonly #root: string | null;
   readonly #replicas = new Map<number, Replica>();
   /** The nodes whose machines are opened next. */
   readonly #starting = [...IDS];
   #starts = 0;
 
-  /** @param engines One for each node. */
-  constructor(random: Prng, engines: readonly Engine[], isFormat8: boolean) {
+  constructor(random: Prng) {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
-    if (isFormat8) bootstrapInFormat(8);
     this.#random = random;
-    this.#engines = engines;
     this.#root = random.chance(0.85) ? temporaryDirectory() : null;
     this.cluster = new TestCluster(IDS.length, {
       machine: () => this.#createMachine(),
       seed: random.u32(),
       requestTimeoutMs: 20_000,
-      ...(isFormat8 && { finishUpgrade: false }),
       logger: { warn() {} },
     });
   }
 
-  db(id: number): Release.SqlClient {
-    return this.#engines[id - 1]!.database(this.cluster.node(id));
+  db(id: number): SqlClient {
+    return database(this.cluster.node(id));
   }
 
   state(id: number, count?: number): string[] {
@@ -138,14 +135,14 @@ export class Replicas {
     await this.catchUp();
   }
 
-  #machine(id: number): Release.SqliteDatabase {
+  #machine(id: number): SqliteDatabase {
     return this.#replicas.get(id)!.machine;
   }
 
   /** After a crash the directory is a new one, and the node replays its whole log. */
-  #createMachine(): Release.SqliteDatabase {
+  #createMachine(): SqliteDatabase {
     const id = this.#starting.shift()!;
-    const machine = this.#engines[id - 1]!.sqliteDatabase();
+    const machine = sqliteDatabase();
     const directory = this.#root && join(this.#root, String(++this.#starts));
     const open = machine.open.bind(machine);
     machine.open = (_, failed) => open(directory, failed);

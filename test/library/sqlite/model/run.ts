@@ -4,28 +4,22 @@
 import { inspect } from 'node:util';
 import { expect } from 'vitest';
 import type { KontikiError } from '../../../../src/core/base/errors.ts';
-import { database, type SqlClient, sqliteDatabase } from '../../../../src/library/sqlite/index.ts';
+import type { SqlClient } from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { errorTextOf, isChange, type Outcome, PlainDatabase, THROWN } from './plain.ts';
 import { type Program, Programs, SCHEMA, type Statement, type Step } from './programs.ts';
-import { drawFault, type Engine, type Fault, IDS, Replicas } from './replicas.ts';
+import { drawFault, type Fault, IDS, Replicas } from './replicas.ts';
 
 const ROUNDS = 20;
 const ROUND_MS_MAX = 120_000;
-const CURRENT: Engine = { database, sqliteDatabase };
 /** The codes with which a crash or a takeover may end a transaction that has changed nothing. */
 const OF_FAULTS = ['LOCK_LOST', 'STOPPED', 'TIMEOUT'];
 
-/** @param previous The engine of release 0.7, for one node of a cluster whose upgrade is not finished. */
-export async function runModel(seed: number, previous?: Engine): Promise<void> {
+export async function runModel(seed: number): Promise<void> {
   const random = new Prng(seed, 'faults');
-  const programs = new Programs(new Prng(seed, 'programs'), previous !== undefined);
+  const programs = new Programs(new Prng(seed, 'programs'));
   const model = new PlainDatabase();
-  await using replicas = new Replicas(
-    random,
-    [CURRENT, CURRENT, previous ?? CURRENT],
-    previous !== undefined,
-  );
+  await using replicas = new Replicas(random);
   await replicas.cluster.leader();
   await replicas.cluster.run(replicas.db(1).exec(SCHEMA));
   let state = model.state();

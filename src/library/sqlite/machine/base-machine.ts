@@ -1,7 +1,6 @@
 // The part that sqliteMachine() and sqliteDatabase() share: a durable state machine on one SQLite database.
 
 import { invalid } from '../../../core/base/check-options.ts';
-import { supports } from '../../../core/members/features.ts';
 import {
   DurableStateMachine,
   FORMAT_FROM,
@@ -13,6 +12,7 @@ import {
 import { SCANNER, type StateScanner } from '../../node/interfaces/state-scanner.ts';
 import type { Database } from '../database.ts';
 import { type DatabaseHost, OpenDatabase } from './open-database.ts';
+import { holdsIn } from './replay-rules.ts';
 
 export abstract class BaseMachine<Command> extends DurableStateMachine<Command, unknown> {
   readonly [SCANNER]: StateScanner = {
@@ -63,7 +63,7 @@ export abstract class BaseMachine<Command> extends DurableStateMachine<Command, 
     const warn = (text: string) => this.#warn(text);
     const database = new OpenDatabase(directory, {
       ...this.rules,
-      supports: feature => supports(this.#format(), feature),
+      holds: rule => holdsIn(this.#format(), rule),
       failed,
       warn,
     });

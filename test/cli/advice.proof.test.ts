@@ -149,21 +149,13 @@ test('--recover-from beside a running quorum', async () => {
   await healthy(cluster);
 });
 
-test('--root-password-file in a cluster whose format has no authentication', async () => {
+test('--root-password-file takes effect on data whose format had no authentication', async () => {
   using sample = new Sample('9cc92a9', 'server');
   await using cluster = await ProcessCluster.create(sample);
   const file = join(cluster.directory, 'password');
   writeFileSync(file, 'secret');
-  const restart = async (...flags: string[]) => {
-    await cluster.killAll();
-    for (const member of cluster.members) member.spawn(['--bcrypt-cost=4', ...flags]);
-  };
-  await restart(`--root-password-file=${file}`);
-  await cluster.member(0).waitForOutput('run `kontiki upgrade --finish` first', 60_000);
-  await restart();
-  await healthy(cluster);
-  await until('it is upgraded', async () => (await on(cluster, 'upgrade', '--finish')).code === 0);
-  await restart(`--root-password-file=${file}`);
+  for (const member of cluster.members)
+    member.spawn(['--bcrypt-cost=4', `--root-password-file=${file}`]);
   await healthy(cluster, '--user=root:secret');
   expect((await on(cluster, 'put', 'k', 'v')).code).not.toBe(0);
   for (const member of cluster.members)

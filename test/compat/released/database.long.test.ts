@@ -7,7 +7,7 @@ import * as current from '../../../src/etcd/kv/lmdb/environment.ts';
 import { systemDatabaseHost } from '../../../src/etcd/kv/lmdb/system-host.ts';
 import { bytes } from '../../support/kv-commands.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
-import { buildReleased, hasHistory, RELEASED } from '../../support/released.ts';
+import { buildReleased, hasHistory, LAST_RELEASE, RELEASED } from '../../support/released.ts';
 
 function layer(value: string): Overlay {
   const changes = new Overlay();
@@ -16,12 +16,13 @@ function layer(value: string): Overlay {
 }
 
 test.runIf(hasHistory()).each(RELEASED.slice(1))(
-  '%s and this release take turns with a database, each ending in the middle of a command',
+  'a database that %s left in the middle of a command opens',
   async commit => {
     const older: typeof current = await import(await buildReleased(commit, 'kv/lmdb/environment'));
     const path = temporaryDirectory();
     onTestFinished(() => removeDirectory(path));
-    for (const [index, release] of [current, older, current, older, current].entries()) {
+    const turns = commit === LAST_RELEASE ? [older, current, older, current] : [older, current];
+    for (const [index, release] of turns.entries()) {
       const environment = release.openNewest(path, {
         host: systemDatabaseHost,
         mapBytes: 2 ** 24,

@@ -1,13 +1,13 @@
-// Locks and jobs in clusters of 0.5 and today's release, over real links. Cluster format 7 has other commands for both.
+// Locks and jobs in clusters of the last release and today's, over real links.
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
+import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 
 type Release = typeof present;
 type Node = Pick<
@@ -85,11 +85,11 @@ async function retried<T>(call: () => Promise<T>, tries = 10): Promise<T> {
 const addresses = async (count: number) =>
   (await freePorts(count)).map(port => `127.0.0.1:${port}`);
 
-describe.skipIf(!hasHistory())('0.5 and today', { timeout: 240_000 }, () => {
+describe.skipIf(!hasHistory())('the last release and today', { timeout: 240_000 }, () => {
   let older: Release;
 
   beforeAll(async () => {
-    const file = await buildReleased('2d14de7', 'node/index');
+    const file = await buildReleased(LAST_RELEASE, 'node/index');
     older = await import(/* @vite-ignore */ pathToFileURL(file).href);
   }, 120_000);
 
@@ -113,14 +113,14 @@ describe.skipIf(!hasHistory())('0.5 and today', { timeout: 240_000 }, () => {
         await start(id, release);
         await service.work();
       }
-      await service.hasFormat(6);
+      await service.hasFormat(FORMATS_MIN);
     }
     for (const id of [1, 2, 3]) await start(id, present);
     await service.hasFormat(WIRE_VERSION);
     await service.work();
   });
 
-  test('instances do the same with a guest, and a client of 0.5 still works after the upgrade', async () => {
+  test('instances do the same with a guest, and an older client still works after the upgrade', async () => {
     const instances = await addresses(5);
     const service = new Service();
     const start = (id: number, release: Release) =>
@@ -138,7 +138,7 @@ describe.skipIf(!hasHistory())('0.5 and today', { timeout: 240_000 }, () => {
     for (const release of [present, older]) {
       for (const id of [0, 4]) await start(id, release);
       await service.work();
-      await service.hasFormat(6);
+      await service.hasFormat(FORMATS_MIN);
     }
     for (const id of ids) await start(id, present);
     await service.hasFormat(WIRE_VERSION);

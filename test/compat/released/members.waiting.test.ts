@@ -5,10 +5,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { Counter } from '../../support/node-cluster.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
+import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 
 type Release = typeof present;
 
@@ -46,12 +47,12 @@ async function stopAll(): Promise<void> {
 }
 
 function isFinished(): boolean {
-  return !readFileSync(join(dataOf(1), 'identity'), 'utf8').includes('\nformat 1\n');
+  return readFileSync(join(dataOf(1), 'identity'), 'utf8').includes(`\nformat ${WIRE_VERSION}\n`);
 }
 
 describe.skipIf(!hasHistory())('in the middle of an upgrade', { timeout: 60_000 }, () => {
   beforeEach(async () => {
-    const file = await buildReleased('9cc92a9', 'node/index');
+    const file = await buildReleased(LAST_RELEASE, 'node/index');
     older = await import(/* @vite-ignore */ pathToFileURL(file).href);
     directory = temporaryDirectory();
     const ports = await freePorts(IDS.length);

@@ -1,4 +1,4 @@
-// A server cluster of 0.4 adopts a peer scope and a root password in one rolling update, as under the chart.
+// A rolling update of a server cluster that has a peer scope and a root password, as under the chart.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,12 +8,12 @@ import { runHere } from '../../cli/program.ts';
 import { ask, must, signedIn } from '../../support/json-calls.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
+import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 
 const KEY = { key: 'YQ==' };
 
 test.runIf(hasHistory())(
-  '0.4 adopts a scope and a password, rolls back, and recovers',
+  'a cluster with a scope and a password is updated, rolls back, and recovers',
   { timeout: 240_000 },
   async () => {
     const directory = temporaryDirectory();
@@ -25,7 +25,7 @@ test.runIf(hasHistory())(
     const flags = [`--peer-secret-file=${secret}`, '--auto-members', '--bcrypt-cost=4'];
     const environment = { KONTIKI_PEER_SCOPE: 'shop', KONTIKI_ROOT_PASSWORD_FILE: password };
     const options = { directory, flags, environment, ports: await freePorts(6) };
-    const command = [process.execPath, await buildReleased('de3bbbd', 'cli/main'), 'serve'];
+    const command = [process.execPath, await buildReleased(LAST_RELEASE, 'cli/main'), 'serve'];
     await using older = await ProcessCluster.start({ ...options, command });
     await using newer = await ProcessCluster.create(options);
     const doors = older.endpoints.map(endpoint => ({ way: 'gRPC', endpoint }) as const);

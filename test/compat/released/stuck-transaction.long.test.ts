@@ -9,23 +9,15 @@ import { op, prefixRange } from '../../../src/etcd/client/operations.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { sampledInCi } from '../../support/proof.ts';
 import { buildReleased, hasHistory } from '../../support/released.ts';
 import { MEMBERS } from './under-load.ts';
 
-test.runIf(hasHistory()).each(
-  sampledInCi<[string, boolean, number[]]>(
-    [
-      // In a session, every member collects the answer.
-      ['all members are', true, MEMBERS],
-      ['one member is', false, [0]],
-    ],
-    (_, i) => i === 0,
-  ),
-)(
-  'when %s stuck on a transaction, an update applies it',
+test.runIf(hasHistory())(
+  'when all members are stuck on a transaction, they apply it after an update',
   { timeout: 180_000 },
-  async (_, repeatWrites, stuck) => {
+  async () => {
+    // In a session, every member collects the answer.
+    const repeatWrites = true;
     const directory = temporaryDirectory();
     const options = { directory, ports: await freePorts(2 * MEMBERS.length) };
     const command = [process.execPath, await buildReleased('f36a7b3', 'cli/main'), 'serve'];
@@ -65,10 +57,9 @@ test.runIf(hasHistory()).each(
         90_000,
       ).finally(() => sender.close());
 
-      // One at a time, so the later members start beside others that have applied the transaction.
-      for (const member of stuck) {
-        await before.kill(member);
-        await now.restart(member, 60_000);
+      await before.killAll();
+      await Promise.all(MEMBERS.map(member => now.restart(member, 60_000)));
+      for (const member of MEMBERS) {
         expect(await clients[member]!.getText('exported')).toBe('yes');
         await clients[member]!.put('last', `${member}`);
       }

@@ -1,11 +1,9 @@
-// The build of 0.4 that these tests use can start its worker threads, and today's server restores what they produce.
+// Today's server restores a backup of 0.4, with a password that the worker thread of that release has hashed.
 
-import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { systemHost } from '../../../src/core/base/system-host.ts';
 import { listBackups } from '../../../src/etcd/server/backup/backup-dir.ts';
-import type * as present from '../../../src/library/entry/index.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 import { buildReleased, hasHistory } from '../../support/released.ts';
@@ -38,21 +36,5 @@ describe.skipIf(!hasHistory())('de3bbbd', { timeout: 120_000 }, () => {
     await using now = await ProcessCluster.start({ size: 1, flags });
     await call(now, 'enable', {});
     await call(now, 'authenticate', ROOT);
-  });
-
-  test('runs a node in a thread', async () => {
-    const file = await buildReleased('de3bbbd', 'node/index');
-    const older: typeof present = await import(/* @vite-ignore */ pathToFileURL(file).href);
-    const directory = temporaryDirectory();
-    onTestFinished(() => removeDirectory(directory));
-    await using node = await older.createNode({
-      id: 1,
-      peers: { 1: `127.0.0.1:${(await freePorts(1))[0]}` },
-      storage: older.fileStorage(directory),
-      transport: older.tcpTransport(),
-      thread: true,
-    });
-    await node.map('settings').set('theme', 'dark');
-    expect(await node.map('settings').get('theme')).toBe('dark');
   });
 });

@@ -2,14 +2,12 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { storedBackups } from '../../../src/etcd/server/backup/location.ts';
 import { systemServerHost } from '../../../src/etcd/server/system-host.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { CATALOGS } from '../../../src/library/node/backups/catalog.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
 import { readState, startInstance } from '../../support/stored/library-backups.ts';
 import { Ledger } from '../../support/stored/library-data.ts';
 import { expectedOf, RELEASES_WITH_BACKUPS, Sample } from '../../support/stored/samples.ts';
@@ -33,29 +31,29 @@ async function expectState(node: present.KontikiNode<Ledger>, release: string): 
   expect(lock.token).toBeGreaterThan(library.lockToken!);
 }
 
-async function restoreServer(name: string, release: string, program: { command?: string[] } = {}) {
+async function restoreServer(release: string) {
   const { server } = expectedOf(release);
-  using sample = new Sample(name, 'server-backup');
+  using sample = new Sample(release, 'server-backup');
   const flags = [`--backup-dir=${sample.directory}`];
   // From 0.5 on, a backup is restored automatically only under the token and member names of scripts/samples.ts.
   const hasLineage = release !== 'de3bbbd';
   if (hasLineage) flags.push('--initial-cluster-token=test-11501');
-  await using cluster = await ProcessCluster.start({ size: hasLineage ? 3 : 1, flags, ...program });
+  await using cluster = await ProcessCluster.start({ size: hasLineage ? 3 : 1, flags });
   const restored = await readContents(cluster.endpoints[0]!);
   expect(newestKeys(restored)).toEqual(newestKeys(server));
   expect(restored.leases).toEqual(server.leases);
   expect(restored.revision).toBeGreaterThan(server.revision);
 }
 
-async function restoreNode(name: string, release: string, build = present) {
-  using sample = new Sample(name, 'library-backup');
-  await using node = await build.createNode({
+async function restoreNode(release: string) {
+  using sample = new Sample(release, 'library-backup');
+  await using node = await present.createNode({
     id: 1,
     peers: { 1: 'localhost:7001' },
     machine: new Ledger(),
-    storage: build.memoryStorage(),
-    transport: build.memoryTransport(new build.MemoryNetwork({ schedule: setImmediate })),
-    backups: { store: build.backupDirectory(sample.directory), everyMs: 3_600_000 },
+    storage: present.memoryStorage(),
+    transport: present.memoryTransport(new present.MemoryNetwork({ schedule: setImmediate })),
+    backups: { store: present.backupDirectory(sample.directory), everyMs: 3_600_000 },
   });
   await expectState(node, release);
 }
@@ -114,19 +112,12 @@ describe('with a lineage', { timeout: 90_000 }, () => {
         .cluster,
     ).toBe(0xa);
   });
-
-  test.skipIf(!hasHistory())('de3bbbd restores both', async () => {
-    const command = [process.execPath, await buildReleased('de3bbbd', 'cli/main'), 'serve'];
-    await restoreServer('lineage-1', 'de3bbbd', { command });
-    const file = pathToFileURL(await buildReleased('de3bbbd', 'node/index'));
-    await restoreNode('lineage-1', 'de3bbbd', await import(/* @vite-ignore */ file.href));
-  });
 });
 
 describe.each(RELEASES_WITH_BACKUPS)('of %s', { timeout: 90_000 }, release => {
-  test('an empty server restores the scheduled backup', () => restoreServer(release, release));
+  test('an empty server restores the scheduled backup', () => restoreServer(release));
 
-  test('an empty node restores the backup', () => restoreNode(release, release));
+  test('an empty node restores the backup', () => restoreNode(release));
 
   test('an instance starts from the checkpoint', async () => {
     using sample = new Sample(release, 'checkpoint');

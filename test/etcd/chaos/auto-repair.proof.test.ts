@@ -7,7 +7,7 @@ import { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { type ClusterOptions, ProcessCluster } from '../../support/processes.ts';
-import { buildReleased } from '../../support/released.ts';
+import { buildReleased, LAST_RELEASE } from '../../support/released.ts';
 
 const KEYS = 30;
 const TIMEOUT = { timeout: 120_000 };
@@ -91,9 +91,9 @@ test('a database without its log and identity file is repaired', TIMEOUT, async 
   await cluster.explain(() => expectRepaired(cluster, 1));
 });
 
-test('a member is repaired by peers of 0.3, and can then go back to 0.3', TIMEOUT, async () => {
+test('a member is repaired by peers of the last release, and can go back', TIMEOUT, async () => {
   const shared = { directory: scratch(), ports: await freePorts(6) };
-  const command = [process.execPath, await buildReleased('02e9781', 'cli/main'), 'serve'];
+  const command = [process.execPath, await buildReleased(LAST_RELEASE, 'cli/main'), 'serve'];
   await using now = await ProcessCluster.create({ ...shared, flags: ['--auto-repair'] });
   await using before = await ProcessCluster.start({ ...shared, command });
   await fill(before);

@@ -3,7 +3,7 @@
 
 import { describe, test } from 'vitest';
 import { hasOpenssl } from '../../support/certificates.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
+import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 import { SecuredCluster } from './cluster.ts';
 import { Observers } from './observers.ts';
 import { bootstrap, OPERATIONS, upgrade } from './operations.ts';
@@ -61,7 +61,7 @@ describe.runIf(hasOpenssl())('no stale or open answers', { timeout: 300_000 }, (
   test.runIf(hasHistory()).for(CHOSEN.upgrade)(
     'through an upgrade: peers $peer, clients $auth',
     async combination =>
-      observe(combination, { upgrade }, await buildReleased('02e9781', 'cli/main')),
+      observe(combination, { upgrade }, await buildReleased(LAST_RELEASE, 'cli/main')),
   );
 
   test.for(CHOSEN.bootstrap)('through a bootstrap: peers $peer, clients $auth', combination =>

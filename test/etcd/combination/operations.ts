@@ -21,8 +21,7 @@ export async function bootstrap(
   observers: Observers,
   program?: string,
 ): Promise<void> {
-  const flags = program === undefined ? [] : cluster.peer.releasedFlags;
-  await Promise.all(cluster.members.map(member => cluster.start(member, flags, program)));
+  await Promise.all(cluster.members.map(member => cluster.start(member, [], program)));
   const [first] = cluster.servers;
   await observers.mark('before authentication');
   for (let i = 0; i < BALLAST.puts; i++)

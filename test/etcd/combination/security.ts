@@ -20,8 +20,6 @@ export interface PeerSetup {
   readonly scheme: 'http' | 'https';
   /** For `serve` and `recover`. */
   readonly flags: readonly string[];
-  /** What the previous release needs in addition. */
-  readonly releasedFlags?: readonly string[];
 }
 
 export function peerSetup(kind: PeerSecurity, directory: string): PeerSetup {
@@ -36,12 +34,9 @@ export function peerSetup(kind: PeerSecurity, directory: string): PeerSetup {
   const issuer = kind === 'certificates' ? root : root.intermediate('peer-issuer');
   const { certFile, keyFile } = issuer.issue('peer', ['127.0.0.1']);
   const own = ['--peer-cert-file', certFile, '--peer-key-file', keyFile];
-  const chain = join(directory, 'peer-chain.pem');
-  writeFileSync(chain, [issuer, root].map(ca => readFileSync(ca.certFile, 'utf8')).join(''));
   return {
     scheme: 'https',
     flags: [...own, '--peer-trusted-ca-file', issuer.certFile],
-    releasedFlags: ['--peer-trusted-ca-file', chain],
   };
 }
 

@@ -6,7 +6,6 @@ import { expect, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { Authority, hasOpenssl } from '../../support/certificates.ts';
 import { pause, until } from '../../support/process-wait.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
 import { ordinals, StatefulSet } from '../../support/stateful-set.ts';
 
 const TEST_MS = 600_000;
@@ -164,28 +163,6 @@ test(
     set.flags.push('--refuse-empty-cluster');
     await set.apply(4);
     await hasVoters(client, 'm0 m1 m2 m3');
-  },
-  TEST_MS,
-);
-
-test.runIf(hasHistory())(
-  'a cluster of 0.3 adds no newcomer until its upgrade is finished, and says so',
-  async () => {
-    await using set = await StatefulSet.create();
-    await using client = new EtcdClient({ endpoints: set.endpoints.slice(0, 1) });
-    set.create(0, 1, [process.execPath, await buildReleased('02e9781', 'cli/main'), 'serve']);
-    await set.ready(0);
-    expect((await keep(set, 1)).code).toBe(0);
-    await set.delete(0);
-    await set.apply(1);
-    set.create(1, 2);
-    await set
-      .pod(0)
-      .waitForOutput('--auto-members is not in use until the upgrade is finished', 60_000);
-    await set.pod(1).waitForOutput('provided that the upgrade of the cluster is finished', 60_000);
-    expect(await voters(client)).toBe('m0');
-    await client.upgrade({ finish: true });
-    await hasVoters(client, 'm0 m1');
   },
   TEST_MS,
 );

@@ -13,7 +13,7 @@ import type { MemberProcess } from '../../support/process-member.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
+import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 
 vi.setConfig({ testTimeout: 1_200_000 });
 const LAST = 'last_success_timestamp_seconds';
@@ -188,11 +188,11 @@ test('another member takes over from one that dies during a backup', async () =>
 });
 
 test.runIf(hasHistory())(
-  'a member backs up beside members of 0.3, which can then open its data',
+  'a member backs up beside members of the last release, which can then open its data',
   async () => {
     const ports = await freePorts(6);
     await using now = await ProcessCluster.create({ ports });
-    const command = [process.execPath, await buildReleased('02e9781', 'cli/main'), 'serve'];
+    const command = [process.execPath, await buildReleased(LAST_RELEASE, 'cli/main'), 'serve'];
     await using old = await ProcessCluster.create({ ports, directory: now.directory, command });
     for (const number of [0, 1, 2]) old.spawn(number);
     await old.ready();

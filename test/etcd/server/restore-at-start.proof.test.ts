@@ -8,10 +8,8 @@ import { systemHost } from '../../../src/core/base/system-host.ts';
 import { EtcdClient } from '../../../src/etcd/client/index.ts';
 import { backupFileName, listBackups } from '../../../src/etcd/server/backup/backup-dir.ts';
 import { importingDir } from '../../../src/etcd/server/files/data-dir.ts';
-import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
 import { backupDirOf, loseAllVolumes, restoreFlags, saveBackup } from './restoring.ts';
 
 vi.setConfig({ testTimeout: 240_000 });
@@ -123,29 +121,4 @@ test('kills during a restore end in one cluster, which a wiped member later rejo
   rmSync(loader.dataDir, { recursive: true });
   loader.spawn(restoreFlags(cluster));
   expect(await expectValue(cluster, 'later')).toBe(id);
-});
-
-test.skipIf(!hasHistory())('release 0.3 starts no empty cluster beside a backup', async () => {
-  const ports = await freePorts(4);
-  await using now = await ProcessCluster.start({ size: 2, ports });
-  const command = [process.execPath, await buildReleased('02e9781', 'cli/main'), 'serve'];
-  await using old = await ProcessCluster.create({
-    size: 2,
-    ports,
-    directory: now.directory,
-    command,
-  });
-  await put(now, 'k', 'saved');
-  await saveBackup(now);
-  // Either member may have the lower id.
-  for (const number of [0, 1]) {
-    await old.killAll();
-    await loseAllVolumes(now);
-    old.spawn(number);
-    now.member(1 - number).spawn(restoreFlags(now));
-    await now.member(1 - number).waitForOutput('they disagree on the backup');
-  }
-  await old.killAll();
-  now.member(1).spawn(restoreFlags(now));
-  await expectValue(now, 'saved');
 });

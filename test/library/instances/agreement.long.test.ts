@@ -5,7 +5,6 @@ import { droppedMachine, objectMachine } from '../../../src/library/entry/index.
 import { InstanceCore } from '../../../src/library/instances/core/core.ts';
 import { BackupReader, verifyBackup } from '../../../src/library/node/backups/format.ts';
 import { noMachine } from '../../../src/library/node/interfaces/no-machine.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { JournaledService, type Replica } from './leased-service.ts';
 import { Sum } from './virtual-service.ts';
 
@@ -554,7 +553,6 @@ describe('a changed constant after a crash', () => {
   );
 
   test('a differing replay is noticed on a lone replica that has finished an upgrade', async () => {
-    bootstrapInFormat(8);
     const { s, old, node } = await pair(shop(), 'peer', { ...shop(), finishUpgrade: false });
     await s.done(old.close());
     await s.clock.advance(120_000);

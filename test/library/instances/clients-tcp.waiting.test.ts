@@ -1,6 +1,5 @@
 // Clients over real TCP, with the same options as the member beside them.
 
-import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   createNode,
@@ -10,20 +9,14 @@ import {
 import type { NoMachine } from '../../../src/library/node/interfaces/no-machine.ts';
 import { Authority, hasOpenssl } from '../../support/certificates.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
 
 type Options = Omit<InstanceNodeOptions<NoMachine>, 'machine'>;
 
 const secret = '0123456789abcdef0123456789abcdef';
 const TIMEOUT_MS = 120_000;
 
-async function startService(
-  transportAt: (listen: string) => Options['transport'],
-  create = createNode,
-) {
+async function startService(transportAt: (listen: string) => Options['transport']) {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const warnings: string[] = [];
-  const log = (text: string) => void warnings.push(text);
   const options = {
     instances: [address],
     address,
@@ -31,7 +24,7 @@ async function startService(
     requestTimeoutMs: 30_000,
     transport: transportAt(address),
   };
-  const member = await create({ ...options, logger: { warn: log, error: log } });
+  const member = await createNode(options);
   onTestFinished(() => member.kill());
   await member.ready;
   const open = async (more: Partial<Options> = {}) => {
@@ -44,7 +37,7 @@ async function startService(
     await expect.poll(() => client.health().problem).toMatch(why);
     await expect(client.map('m').get('a', { timeoutMs: 10 })).rejects.toThrow(why);
   };
-  return { member, warnings, open, expectProblem };
+  return { member, open, expectProblem };
 }
 
 test(
@@ -85,23 +78,6 @@ test.skipIf(!hasOpenssl())(
       { transport: tls(new Authority(dir, 'other'), 'stranger') },
       /certificate|closed the connection/,
     );
-  },
-  TIMEOUT_MS,
-);
-
-test.skipIf(!hasHistory())(
-  'a client leaves a member of release 0.4 alone, and asks for the upgrade',
-  async () => {
-    const old = await import(pathToFileURL(await buildReleased('de3bbbd', 'node/index')).href);
-    const { member, warnings, expectProblem } = await startService(
-      () => old.tcpTransport({ secret }),
-      old.createNode,
-    );
-    warnings.length = 0;
-    await expectProblem({ transport: tcpTransport({ secret }) }, /Update all instances/);
-    await member.map('m').set('a', 1);
-    expect(member.instances).toHaveLength(1);
-    expect(warnings.filter(text => /client|peer|refus/i.test(text))).toEqual([]);
   },
   TIMEOUT_MS,
 );

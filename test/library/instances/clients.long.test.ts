@@ -3,7 +3,6 @@
 import { describe, expect, test } from 'vitest';
 import { readiness } from '../../../src/library/entry/index.ts';
 import { CLIENTS_MAX } from '../../../src/library/instances/clients/client-links.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { LeasedService } from './leased-service.ts';
 import { type Node, Service, Sum } from './virtual-service.ts';
 
@@ -159,9 +158,7 @@ describe('a client says why it cannot work', () => {
     [null, /lists no instance/],
     [{ foundersMin: 2 }, /in no cluster that has a leader/],
     [{ cluster: 'other' }, /belongs to the service "other"/],
-    [{ finishUpgrade: false }, /finish the upgrade/],
   ])('with the instance %j', async (options, why) => {
-    if (options && 'finishUpgrade' in options) bootstrapInFormat(5);
     const service = new Service();
     if (options !== null) await service.done(service.open({ foundersMin: 1, ...options }));
     await service.clock.advance(4000);

@@ -322,10 +322,10 @@ describe.runIf(hasPrograms)('with a store', OPTIONS, () => {
   });
 
   test.runIf(hasHistory())(
-    'an upgrade from 0.5, a crash, and a rollback that comes too late',
+    'an upgrade from the last release, a crash, and a rollback that comes too late',
     async () => {
       await using service = await Service.on('a directory');
-      const older = await buildReleased('2d14de7', 'node/index');
+      const older = await buildReleased(LAST_RELEASE, 'node/index');
       const replicas = [];
       for (const [i, old] of (await service.running(2, older)).entries()) {
         replicas.push(await working(await service.at(2 + i)));

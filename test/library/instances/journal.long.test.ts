@@ -5,7 +5,6 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { decodeRecord } from '../../../src/library/instances/journal/record.ts';
 import { isHeld } from '../../../src/shared/coordination/locks/lock.ts';
 import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { JournaledService, type Replica } from './leased-service.ts';
 import { Sum } from './virtual-service.ts';
 
@@ -582,49 +581,6 @@ describe('J7: silent instances', () => {
 });
 
 describe('stores and clusters without a journal', () => {
-  test('the journal begins when the upgrade is finished', async () => {
-    bootstrapInFormat(6);
-    const service = new JournaledService();
-    const [old] = await service.cluster(1, { finishUpgrade: false });
-    const [next] = await service.cluster(1, {}, old.list);
-    await service.done(next.propose(2));
-    expect([service.journal.records, service.store.record.journal]).toEqual([[], undefined]);
-    await service.done(old.close());
-    await service.clock.until(() => service.store.record.journal === next.cluster);
-    await service.done(next.propose(3));
-    await killAll(service, [next]);
-    expect(await service.sumOn((await service.cluster(1))[0])).toBe(5);
-  });
-
-  test('the first write after an upgrade is in the journal, without a pause or an alarm', async () => {
-    bootstrapInFormat(6);
-    const service = new JournaledService();
-    const [old] = await service.cluster(1, { finishUpgrade: false });
-    const nodes = await service.cluster(2, {}, old.list);
-    await service.done(old.close());
-    await service.clock.until(() => nodes[0].clusterFormat >= 7);
-    expect(await service.msFor(nodes[0].propose(1))).toBeLessThan(1000);
-    expect(service.errors).toEqual([]);
-    await killAll(service, nodes);
-    expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
-  });
-
-  test('a takeover stays slow while an instance may rely on a renewal from before the upgrade', async () => {
-    bootstrapInFormat(6);
-    const service = new JournaledService();
-    const [old] = await service.cluster(1, { finishUpgrade: false });
-    const [next] = await service.cluster(2, {}, old.list);
-    await service.done(old.close());
-    await service.clock.until(() => next.clusterFormat >= 7);
-    const from = service.clock.now();
-    // A longer TTL causes a renewal at once.
-    for (const ttlMs of [HOUR_MS, 2 * HOUR_MS])
-      await service.done(next.lock(`${ttlMs}`, { ttlMs }));
-    await service.clock.until(() => service.store.record.journal === next.cluster);
-    // The last long renewal was at most 2 s old, and lasts 7 s longer than a brief one.
-    expect(service.clock.now() - from).toBeGreaterThan(4500);
-  });
-
   test('a store that cannot create the journal keeps the older rules, and the verdict says so', async () => {
     const service = new JournaledService();
     const store = service.store.connect();

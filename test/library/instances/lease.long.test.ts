@@ -3,7 +3,6 @@
 import { describe, expect, test } from 'vitest';
 import { memoryTransport } from '../../../src/library/entry/index.ts';
 import { isHeld } from '../../../src/shared/coordination/locks/lock.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { LeasedService, type Replica } from './leased-service.ts';
 import { Store, StoreWithLease } from './memory-store.ts';
 
@@ -475,32 +474,9 @@ describe('rule 5: resets', () => {
       expect(node.health().isReady).toBe(requireLease);
     },
   );
-
-  test('a reset proves nothing while the checkpoint is from before the upgrade', async () => {
-    bootstrapInFormat(5);
-    const service = new LeasedService();
-    const [old] = await service.cluster(1, { finishUpgrade: false });
-    await service.done(old.kill());
-    const [node] = await service.group(1, behindMesh(service), [old.address]);
-    await service.clock.advance(30_000);
-    expect(node.health().problem).toContain('no answer from');
-  });
 });
 
 describe('running services', () => {
-  test('the lease stays unused until the upgrade is finished', async () => {
-    bootstrapInFormat(5);
-    const service = new LeasedService();
-    const [old] = await service.cluster(1, { finishUpgrade: false });
-    const [next] = await service.cluster(1, {}, old.list);
-    await service.done(next.propose(2));
-    expect(next.health().alarms?.join()).toContain('not in use until the upgrade');
-    expect(service.store.record.state).toBe('free');
-    await service.done(old.close());
-    await service.clock.until(() => service.store.record.cluster === next.cluster);
-    expect(await service.sumOn(next)).toBe(2);
-  });
-
   test('a rolling update can add the lease to a cluster whose voters have none', async () => {
     const service = new LeasedService();
     const old = await service.cluster(5, { voters: 3, checkpoint: { store: new Store() } });

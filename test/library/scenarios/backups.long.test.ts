@@ -8,7 +8,6 @@ import { verifyBackup } from '../../../src/library/node/backups/format.ts';
 import type { OpenOptions } from '../../../src/library/node/open/open-node.ts';
 import { bytesOf, MemoryBackups } from '../../support/memory-backups.ts';
 import { Counter, NodeCluster } from '../../support/node-cluster.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { Service } from '../instances/virtual-service.ts';
 
@@ -101,21 +100,6 @@ describe('a restore at an empty start', () => {
     await cluster.stop(...IDS);
     await cluster.up(IDS);
     expect(await cluster.values()).toEqual([6, 6, 6]);
-  });
-
-  test('with finishUpgrade: false says why stored schedules wait', async () => {
-    const cluster = new Cluster();
-    await cluster.up([1], {}, [1]);
-    const old = cluster.node(1);
-    await cluster.run(old.ready.then(() => old.schedules.upsert('a', { handler: 'mail', at: 1 })));
-    await cluster.run(old.backup().then(backup => cluster.store.save(backup)));
-    await cluster.loseAll();
-    bootstrapInFormat(5);
-    await cluster.up([1], { finishUpgrade: false }, [1]);
-    cluster.node(1).schedules.handle('mail', () => {});
-    await cluster.values();
-    await cluster.clock.advance(61_000);
-    expect(cluster.node(1).health().alarms!.join()).toContain('they need cluster format 6');
   });
 
   test('opens the stored sample of format 1', async () => {

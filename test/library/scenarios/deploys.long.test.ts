@@ -5,7 +5,6 @@ import { droppedMachine, noMachine } from '../../../src/library/node/interfaces/
 import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
 import type { KontikiNode } from '../../../src/library/node/runtime/node.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 
 const ALL = [1, 2, 3];
 
@@ -67,7 +66,7 @@ const shop = ({
 type Node = KontikiNode<ReturnType<typeof shop>>;
 
 class Shop extends NodeCluster {
-  options = { compareMs: 1000, snapshotCount: 10_000, finishUpgrade: true };
+  options = { compareMs: 1000, snapshotCount: 10_000 };
   ids = ALL;
 
   at(id: number): Node {
@@ -162,20 +161,11 @@ describe('a voter that cannot apply a command', () => {
     await c.deploy({ commandVersion: 2 }, 2, 3);
     expect(await c.totals()).toEqual([1, 1, 1]);
   });
-
-  test('stops at once until the upgrade is finished', async () => {
-    bootstrapInFormat(7);
-    const c = await (await start({ finishUpgrade: false })).deploy({ isBroken: true }, 2, 3);
-    await expect(c.run(c.at(1).repair({ keep: 1 }))).rejects.toThrow('format 8');
-    await c.send(1, 'rare');
-    for (const id of [2, 3]) await expect(c.run(c.at(id).closed)).rejects.toThrow('promise');
-  });
 });
 
 describe('results', () => {
-  test.each([9, 10])('the wording of a refusal is not compared in format %i', async format => {
-    bootstrapInFormat(format);
-    const c = await start({ finishUpgrade: false });
+  test('the wording of a refusal is not compared', async () => {
+    const c = await start();
     for (const id of ALL) {
       await c.deploy({ refusal: 'No, sorry.' }, id);
       for (const _ of [1, 2])

@@ -4,7 +4,6 @@ import { describe, expect, test } from 'vitest';
 import type { Change } from '../../../src/library/entry/index.ts';
 import { MemoryBackups } from '../../support/memory-backups.ts';
 import { Counter, NodeCluster, type Start } from '../../support/node-cluster.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { Store } from '../instances/memory-store.ts';
 import { Service } from '../instances/virtual-service.ts';
 
@@ -127,16 +126,6 @@ describe('an idempotency key', () => {
     await service.done(Promise.all(nodes.map(node => node.close())));
     const [next] = await service.start(1, options);
     expect(await service.done(next.propose(5, { key: 'a' }))).toBe(5);
-  });
-
-  test('waits for the end of an upgrade', async () => {
-    bootstrapInFormat(6);
-    const cluster = await new Cluster({ finishUpgrade: false }).up(...ALL);
-    await expect(cluster.add(1, 5, 'a')).rejects.toMatchObject({
-      code: 'VERSION_AHEAD',
-      outcome: 'not-applied',
-    });
-    expect(await cluster.add(1, 5)).toBe(5);
   });
 
   test.each(['', 'k'.repeat(256), 7, ['a']])('%# is no key', async key => {

@@ -14,7 +14,6 @@ import {
 } from '../../support/ledgers.ts';
 import { bytesOf, MemoryBackups } from '../../support/memory-backups.ts';
 import { type Counter, NodeCluster } from '../../support/node-cluster.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import { Store } from '../instances/memory-store.ts';
 import { Service, type Sum } from '../instances/virtual-service.ts';
 
@@ -175,14 +174,10 @@ test.each([
   expect(await bank.problems(3)).toEqual([]);
 });
 
-test.each([
-  [true, true],
-  [false, false],
-])('with finishUpgrade: %s, it is %s that an image has the version', async (finishUpgrade, has) => {
-  if (!finishUpgrade) bootstrapInFormat(6);
-  const bank = await Bank.begin(SameShape, { finishUpgrade });
+test('an image has the version', async () => {
+  const bank = await Bank.begin(SameShape);
   const bytes = await bank.run(bank.node(1).backup().then(bytesOf));
-  expect(Buffer.from(bytes).includes(STATE_VERSION)).toBe(has);
+  expect(Buffer.from(bytes).includes(STATE_VERSION)).toBe(true);
 });
 
 test.each([0, 3, 1.5, '2'])('snapshotReadableFrom %j is refused', async snapshotReadableFrom => {

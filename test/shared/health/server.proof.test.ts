@@ -14,7 +14,7 @@ import { ask, b64, type Door, must } from '../../support/json-calls.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { buildReleased } from '../../support/released.ts';
+import { buildReleased, LAST_RELEASE } from '../../support/released.ts';
 import { addStrayKey } from '../../support/stray-key.ts';
 import { inConsole, inLog, inMetrics, inStatus, runCommand, statusOf, untested } from './places.ts';
 
@@ -244,7 +244,7 @@ test.concurrent('a member that starts a cluster of its own, and so is missing fr
 
 test.concurrent('a member of the previous release, which also answers the current command', async () => {
   const ports = await freePorts(6);
-  const command = [process.execPath, await buildReleased('de3bbbd', 'cli/main'), 'serve'];
+  const command = [process.execPath, await buildReleased(LAST_RELEASE, 'cli/main'), 'serve'];
   await using old = await ProcessCluster.start({ command, ports, flags: ['--ui'] });
   await using cluster = await ProcessCluster.create({
     ports,

@@ -28,7 +28,6 @@ import { Service } from '../../library/instances/virtual-service.ts';
 import { Ledger, OtherAnswer } from '../../support/ledgers.ts';
 import { MemoryBackups } from '../../support/memory-backups.ts';
 import { type Counter, NodeCluster, type Start } from '../../support/node-cluster.ts';
-import { bootstrapInFormat } from '../../support/older-format.ts';
 import type { VirtualClock } from '../../support/virtual-clock.ts';
 import { listen } from '../console/service.ts';
 import {
@@ -551,13 +550,4 @@ test('a single instance that loses its lease, and its successor', async () => {
   const [next] = await service.cluster(1, observer.named('next'));
   await observer.finds([next], 'degraded LOCKS_DELAYED');
   await observer.finds([next], 'healthy');
-});
-
-test('a lease that an unfinished upgrade keeps out of use', async () => {
-  bootstrapInFormat(5);
-  const service = new LeasedService();
-  const observer = new Observer(service);
-  const [old] = await service.cluster(1, { finishUpgrade: false, ...observer.named('old') });
-  const [next] = await service.cluster(1, observer.named('next'), old.list);
-  await observer.finds([old, next], 'degraded LEASE_UNUSED');
 });

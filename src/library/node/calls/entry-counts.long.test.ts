@@ -2,7 +2,6 @@
 
 import { afterEach, expect, test } from 'vitest';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
-import { bootstrapInFormat } from '../../../../test/support/older-format.ts';
 import { internalCommandOf } from '../formats/envelope.ts';
 
 const IDS = [1, 2, 3];
@@ -10,10 +9,9 @@ let cluster: NodeCluster;
 
 afterEach(() => cluster.close());
 
-async function start(formats: number): Promise<void> {
-  bootstrapInFormat(formats);
+async function start(): Promise<void> {
   cluster = new NodeCluster();
-  const options = { finishUpgrade: false, snapshotCount: 10_000 };
+  const options = { snapshotCount: 10_000 };
   for (const id of IDS)
     await cluster.start(id, { with: IDS, options: { name: `pod-${id}`, ...options } });
   await cluster.leader();
@@ -33,38 +31,28 @@ async function entriesOf(work: () => Promise<unknown>): Promise<{ do: string; by
   }).flat();
 }
 
-test.each([
-  [7, { dueMany: 4, take: 100, finish: 100 }],
-  [6, { due: 100, claim: 100, begin: 100, end: 100, release: 100 }],
-])(
-  'in format %i, 100 jobs that are due together take these entries: %o',
-  async (formats, counts) => {
-    await start(formats);
-    const done = new Set<unknown>();
-    for (const id of IDS) cluster.node(id).schedules.handle('job', run => void done.add(run.key));
-    const at = new Date(cluster.clock.now() + 3000);
-    const { schedules } = cluster.node(1);
-    const upsert = (_: unknown, i: number) => schedules.upsert(`job-${i}`, { handler: 'job', at });
-    await cluster.run(Promise.all(Array.from({ length: 100 }, upsert)));
-    const entries = await entriesOf(() => cluster.clock.until(() => done.size === 100));
-    const found: Record<string, number> = {};
-    for (const entry of entries) found[entry.do] = (found[entry.do] ?? 0) + 1;
-    expect(found).toEqual(counts);
-    expect(await cluster.run(schedules.list())).toEqual([]);
-  },
-);
+test('100 jobs that are due together share the entries for their due times', async () => {
+  await start();
+  const done = new Set<unknown>();
+  for (const id of IDS) cluster.node(id).schedules.handle('job', run => void done.add(run.key));
+  const at = new Date(cluster.clock.now() + 3000);
+  const { schedules } = cluster.node(1);
+  const upsert = (_: unknown, i: number) => schedules.upsert(`job-${i}`, { handler: 'job', at });
+  await cluster.run(Promise.all(Array.from({ length: 100 }, upsert)));
+  const entries = await entriesOf(() => cluster.clock.until(() => done.size === 100));
+  const found: Record<string, number> = {};
+  for (const entry of entries) found[entry.do] = (found[entry.do] ?? 0) + 1;
+  expect(found).toEqual({ dueMany: 4, take: 100, finish: 100 });
+  expect(await cluster.run(schedules.list())).toEqual([]);
+});
 
-test.each([
-  [7, 0, 70],
-  [6, 150, 200],
-])('in format %i, a lock and its release take %i to %i bytes', async (formats, least, most) => {
-  await start(formats);
+test('a lock and its release take less than 70 bytes', async () => {
+  await start();
   const locked = async () => (await cluster.node(1).lock('orders/42')).release();
   const entries = await entriesOf(() => cluster.run(locked()));
   expect(entries.map(entry => entry.do)).toEqual(['claim', 'release']);
   const bytes = entries[0]!.bytes + entries[1]!.bytes;
-  expect(bytes).toBeGreaterThan(least);
-  expect(bytes).toBeLessThan(most);
+  expect(bytes).toBeLessThan(70);
 });
 
 test.each([
@@ -73,7 +61,7 @@ test.each([
   ['x'.repeat(512), 1000],
   ['a TTL with a fraction', 1000.5],
 ])('a lock keeps its name and TTL in the log: %#', async (name, ttlMs) => {
-  await start(7);
+  await start();
   const lock = await cluster.run(cluster.node(1).lock(name, { ttlMs }));
   await cluster.clock.advance(3 * ttlMs);
   lock.check();

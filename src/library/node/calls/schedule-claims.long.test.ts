@@ -2,7 +2,6 @@
 
 import { afterEach, expect, test, vi } from 'vitest';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
-import { bootstrapInFormat } from '../../../../test/support/older-format.ts';
 import type { ScheduleOptions } from '../../../shared/coordination/schedules/definition.ts';
 import { RunTaker } from '../../../shared/coordination/schedules/run-taker.ts';
 import { Runner } from '../../../shared/coordination/schedules/runner.ts';
@@ -17,14 +16,9 @@ afterEach(async () => {
 });
 
 /** Only one follower has the function. It is isolated during each of its first claims. */
-async function start(
-  crashed: NonNullable<ScheduleOptions['crashed']>,
-  outages: number,
-  formats = 7,
-) {
-  bootstrapInFormat(formats);
+async function start(crashed: NonNullable<ScheduleOptions['crashed']>, outages: number) {
   cluster = new NodeCluster();
-  for (const id of IDS) await cluster.start(id, { with: IDS, options: { finishUpgrade: false } });
+  for (const id of IDS) await cluster.start(id, { with: IDS });
   const { clock, network } = cluster;
   const leader = await cluster.leader();
   const follower = cluster.node((leader.id % 3) + 1);
@@ -76,13 +70,8 @@ test.each(['stop', 'close'])('%s() does not wait for the end of the outage', asy
   await expect(cluster.run(ended, 2.2 * TTL_MS)).resolves.toBeUndefined();
 });
 
-test.each([
-  [6, 'stop'],
-  [6, 'close'],
-  [7, 'stop'],
-  [7, 'close'],
-])('in format %i, %s() gives back a run whose claim has no answer', async (formats, call) => {
-  const { leader, follower, handle, attempts, options, claimed } = await start('skip', 1, formats);
+test.each(['stop', 'close'])('%s() gives back a run whose claim has no answer', async call => {
+  const { leader, follower, handle, attempts, options, claimed } = await start('skip', 1);
   await claimed(1);
   await cluster.clock.advance(10);
   const ended = call === 'stop' ? handle.stop() : follower.close();

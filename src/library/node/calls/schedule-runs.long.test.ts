@@ -3,13 +3,11 @@
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Counter, NodeCluster } from '../../../../test/support/node-cluster.ts';
-import { bootstrapInFormat } from '../../../../test/support/older-format.ts';
 import { pause } from '../../../core/base/clock.ts';
 import type {
   ScheduledRun,
   ScheduleOptions,
 } from '../../../shared/coordination/schedules/definition.ts';
-import { internalCommandOf } from '../formats/envelope.ts';
 import type { OpenOptions } from '../open/open-node.ts';
 
 /** Due at 5 s, and then not for an hour. */
@@ -414,43 +412,6 @@ describe('definitions', () => {
   });
 });
 
-test('nothing of format 5 is written until the upgrade is finished', async () => {
-  bootstrapInFormat(4);
-  await start(1, { finishUpgrade: false, snapshotCount: 1000 });
-  scheduleAll({ ...EVERY_SECOND, retries: 1, timeoutMs: 100 }, aborted);
-  await started(3);
-  for (const call of ['history', 'runNow', 'cancel'] as const) {
-    const refused = cluster.run<unknown>(control()[call]('job'));
-    await expect(refused).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
-  }
-  expect(await info()).toMatchObject({ nodes: null, last: { end: 'failed' } });
-  expect(logged('the option retries has no effect')).not.toEqual([]);
-  const { driver } = cluster.node(1);
-  const written = Array.from({ length: driver.appliedIndex }, (_, i) => driver.entryAt(i + 1))
-    .map(entry => (entry?.kind === 'command' ? internalCommandOf(entry.data) : null))
-    .flatMap(note => (note?.kind === 'schedule' ? Object.keys(note.order).join() : []));
-  expect([...new Set(written)]).toEqual([
-    'do,name,definition',
-    'do,name,term,from,until,times',
-    'do,name,token,node',
-    'do,name,token,due,end,error',
-  ]);
-});
-
-test('nodes that run when the upgrade is finished register without a restart', async () => {
-  bootstrapInFormat(4);
-  await start(3, { finishUpgrade: false });
-  scheduleAll(ONCE);
-  for (const id of [1, 2, 3]) {
-    await cluster.stop(id);
-    await cluster.start(id, { options: { heartbeatMs: 100, electionMs: 400 } });
-    scheduleOn(id, ONCE);
-    await cluster.clock.advance(1500);
-  }
-  await cluster.clock.advance(3000);
-  expect((await info()).nodes).toHaveLength(3);
-});
-
 test('drainJobs() drains all jobs together, and leaves the node usable', async () => {
   await start(1);
   const node = cluster.node(1);
@@ -468,31 +429,4 @@ test('drainJobs() drains all jobs together, and leaves the node usable', async (
   await cluster.run(node.lock('l').then(lock => lock.release()));
   await cluster.stop(1);
   expect(runs[2]!.signal.aborted).toBe(true);
-});
-
-test('nothing of format 6 is used until the upgrade is finished', async () => {
-  bootstrapInFormat(5);
-  await start(3, { finishUpgrade: false });
-  await cluster.stop(1);
-  const node = await cluster.start(1, { options: { heartbeatMs: 100, electionMs: 400 } });
-  node.schedules.handle('mail', () => {});
-  const upsert = () => cluster.run(node.schedules.upsert('stored', { handler: 'mail', at: 1e9 }));
-  node.schedule('interval', { everyMs: 1000 }, () => {});
-  scheduleOn(1, { ...EVERY_SECOND, missed: 'skip' }, aborted);
-  await cluster.clock.advance(5000);
-  expect(await cluster.run(control().list())).toMatchObject([{ name: 'job', waiting: 0 }]);
-  expect(logged('everyMs needs cluster format 6')).toHaveLength(1);
-  await expect(upsert()).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
-  expect(node.scheduleMetrics()).toMatchObject([{ schedule: 'job' }]);
-  for (const id of [2, 3]) {
-    await cluster.stop(id);
-    await cluster.start(id, { options: { heartbeatMs: 100, electionMs: 400 } });
-  }
-  await cluster.clock.advance(8000);
-  await upsert();
-  expect(await cluster.run(control().list())).toMatchObject([
-    { waiting: 1 },
-    { last: { end: 'done' } },
-    { nodes: [{ id: 1 }] },
-  ]);
 });

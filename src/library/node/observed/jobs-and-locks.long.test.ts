@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { Service } from '../../../../test/library/instances/virtual-service.ts';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
-import { bootstrapInFormat } from '../../../../test/support/older-format.ts';
 import { ScheduleTable } from '../../../shared/coordination/schedules/schedule-table.ts';
 import { openMetrics } from '../runtime/open-metrics.ts';
 import { RunningTotal } from './running-total.ts';
@@ -40,16 +39,6 @@ test('a guest lists locks and elections with names, waiters and ages, and LOCK_H
   await service.done(waiting);
   expect((await service.done(a.locks.list()))[0]!.holder.ageMs).toBeLessThan(500);
   expect(guest.metrics().lockWaitSeconds).toBeGreaterThan(3);
-});
-
-test('before the upgrade is finished, a lock request stores no name', async () => {
-  bootstrapInFormat(4);
-  const service = new Service();
-  const [node] = await service.start(1, { foundersMin: 1, name: 'web', finishUpgrade: false });
-  await service.done(node.lock('x'));
-  const [lock] = await service.done(node.locks.list());
-  expect(lock!.holder).toMatchObject({ node: node.id, host: null, ageMs: null });
-  expect(node.instances[0]!.name).toBe(node.instances[0]!.address);
 });
 
 test('each schedule has its metrics, under an escaped label, and their number is bounded', async () => {

@@ -66,7 +66,6 @@ export const PROPERTIES = {
   traffic: 'messages between nodes stay within the budget',
   corruption: 'changed bytes of a frame are noticed',
   once: 'no command is applied twice',
-  format: 'a new format stays unused until the upgrade is finished',
   answer: 'every call to a node returns a correct answer',
   access:
     'no data reaches a caller without the right to it, and no write of such a caller is accepted',

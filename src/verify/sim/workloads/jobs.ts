@@ -109,7 +109,6 @@ export class JobWorkload {
   /** Runs the canary for a while. If the node crashes meanwhile, it restarts with the stable release, or never. */
   async #deploy(task: Task, release: (cron: string) => Promise<void>): Promise<void> {
     await task.pause(task.chance.float() * 10_000);
-    // Before cluster format 5, the definition of the node that started last stays.
     if (!this.#mayDisturb() || (await this.#info(task)).nodes === null) return;
     if (!task.chance.chance(0.3) || !this.#mayDisturb()) return;
     await release(CANARY);

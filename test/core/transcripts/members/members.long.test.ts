@@ -2,13 +2,11 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { bootstrapInFormat } from '../../../support/older-format.ts';
 import { play } from './play.ts';
 
 for (const file of readdirSync(import.meta.dirname).filter(name => name.endsWith('.txt'))) {
   test(`the members do what ${file} says`, async () => {
     const script = readFileSync(new URL(file, import.meta.url), 'utf8');
-    if (script.includes('hold-upgrade')) bootstrapInFormat(4);
     const played = await play(script);
     await expect(played).toMatchFileSnapshot(file);
   });

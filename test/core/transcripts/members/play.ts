@@ -15,7 +15,7 @@ type Command = (stage: Stage, names: string[], options: Options) => unknown;
 const LINE_MS = 3000;
 
 const COMMANDS: Readonly<Record<string, Command>> = {
-  // Machines. `start` and `listen` take the options join, rejoin, restore, refuse-empty, hold-upgrade, at=ADDRESS,
+  // Machines. `start` and `listen` take the options join, rejoin, restore, refuse-empty, at=ADDRESS,
   // peers=1,2 and declare=1,2 (automatic membership).
   founders: (stage, names) => {
     stage.founders = names.map(Number);

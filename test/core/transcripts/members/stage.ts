@@ -85,7 +85,6 @@ export class Stage {
       ...{ join: options.has('join'), returns: options.has('rejoin') || options.has('declare') },
       ...{ restores: options.has('restore'), refusesEmpty: options.has('refuse-empty') },
       declares: options.has('declare') ? peers.map(peer => peer.address) : undefined,
-      holdsUpgrade: options.has('hold-upgrade'),
       ...{ requestTimeoutMs: 5000, finishesUpgrades: false, confirmsRemoval: true },
     };
   }

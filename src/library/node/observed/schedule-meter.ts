@@ -173,7 +173,7 @@ function handlerGauges(a: Gauges, b: Gauges): Gauges {
   return { ...worstOf(a, b), lastSuccessTime, isPaused: Math.min(a.isPaused, b.isPaused) };
 }
 
-/** In seconds since 1970. Before cluster format 5 only the due time is known. */
+/** In seconds since 1970. A run that was recorded before cluster format 5 has only its due time. */
 function lastSuccessOf({ history = [], last }: Readonly<Schedule>): number {
   const done = history.findLast(({ outcome }) => outcome === 'done');
   if (done !== undefined) return ((done.at ?? done.due) + (done.ms ?? 0)) / 1000;

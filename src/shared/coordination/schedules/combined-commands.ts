@@ -39,17 +39,6 @@ interface Tables {
   readonly schedules: ScheduleTable;
 }
 
-const KINDS: ReadonlySet<string> = new Set<CombinedCommand['do']>([
-  'dueMany',
-  'take',
-  'untake',
-  'finish',
-]);
-
-export function isCombined({ kind, order }: { kind: string; order?: object }): boolean {
-  return kind === 'schedule' && KINDS.has((order as CombinedCommand).do);
-}
-
 /** Applies any schedule command of an embedded node. */
 export function applyScheduleCommand(
   tables: Tables,

@@ -1,6 +1,7 @@
 // `kontiki user` and `kontiki role`, on a server that is set up as in the manual.
 
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runCli } from '../../src/cli/app.ts';
 import { commandsIn, samplesOf } from '../compat/docs/pages.ts';
@@ -104,7 +105,7 @@ test.each([
   expect(
     await runCli(['user', 'add', 'typed'], { stdin, process: { stdout, stderr: stdout, env } }),
   ).toBe(code);
-  expect(String(stdout.read())).toMatch(/^New password of typed: \nType it again: \n/);
+  expect(await text(stdout.end())).toMatch(/^New password of typed: \nType it again: \n/);
   expect((await as('typed:hidden').run('user get typed')).code).toBe(code === 0 ? 0 : 1);
 });
 

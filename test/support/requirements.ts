@@ -7,8 +7,6 @@ import { delimiter, join } from 'node:path';
 /** The prefix of the log line by which a test's process reports a missing requirement to the reporter. */
 export const MISSING = 'missing requirement: ';
 
-const NODE_FOR_SQLITE = 'Node 24.16 or newer, which all tests of SQLite need';
-
 /** Returns `isMet`, or throws if it is false and skips are not allowed. */
 export function requirement(name: string, isMet: boolean): boolean {
   if (isMet) return true;
@@ -26,16 +24,4 @@ export function hasProgram(name: string): boolean {
 export function findProgram(...names: readonly string[]): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter);
   return folders.flatMap(folder => names.map(name => join(folder, name))).find(existsSync);
-}
-
-/** Whether this Node can run `kontiki/sqlite`. An older line of Node skips those tests, also in CI. */
-export function hasSqlite(): boolean {
-  if (Number.parseInt(process.versions.node, 10) < 24) {
-    console.warn(`${MISSING}${NODE_FOR_SQLITE}`);
-    return false;
-  }
-  const sqlite = process.getBuiltinModule?.('node:sqlite') as
-    | { DatabaseSync: { prototype: object } }
-    | undefined;
-  return requirement(NODE_FOR_SQLITE, 'serialize' in (sqlite?.DatabaseSync.prototype ?? {}));
 }

@@ -7,7 +7,6 @@ import * as kontiki from '../../../src/library/entry/index.ts';
 import * as sqlite from '../../../src/library/sqlite/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { buildReleased, hasHistory } from '../../support/released.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 
 const CURRENT = { ...kontiki, ...sqlite };
 const JOBS = 'CREATE TABLE jobs (id INTEGER PRIMARY KEY, queue, state, priority)';
@@ -59,7 +58,7 @@ async function clusterOf(size: number) {
 
 const picksIn = async (db: sqlite.SqlClient) => (await db.values('SELECT job FROM picks')).flat();
 
-describe.runIf(hasSqlite() && hasHistory())('sqliteDatabase() of 0.7', { timeout: 180_000 }, () => {
+describe.runIf(hasHistory())('sqliteDatabase() of 0.7', { timeout: 180_000 }, () => {
   test('has written a log that replays with its results', async () => {
     const { previous, start } = await clusterOf(1);
     const old = await start(1, previous);

@@ -20,10 +20,7 @@ import {
 } from '../../../src/library/sqlite/index.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { openInVirtualThread, testMode } from '../../support/virtual-thread.ts';
-
-export const HAS_SQLITE = hasSqlite();
 
 export const FIRST = `
   CREATE TABLE accounts (id TEXT PRIMARY KEY, balance INTEGER NOT NULL CHECK (balance >= 0));

@@ -2,7 +2,6 @@
 
 import { describe, expect, test } from 'vitest';
 import { libsqlClient } from '../../../src/library/sqlite/index.ts';
-import { hasSqlite } from '../../support/requirements.ts';
 import { BackedUpCluster } from './continuous/cluster.ts';
 import { memoryCluster } from './database.ts';
 
@@ -17,7 +16,7 @@ const rename = (name: string) => `ALTER TABLE ${name} RENAME TO new_${name}`;
 /** The views that a rename has not followed. */
 const UNCHANGED = "SELECT name FROM sqlite_schema WHERE type = 'view' AND sql NOT LIKE '%new%'";
 
-describe.runIf(hasSqlite())('PRAGMA legacy_alter_table', { timeout: 120_000 }, () => {
+describe('PRAGMA legacy_alter_table', { timeout: 120_000 }, () => {
   test('belongs to one connection, and applies on all nodes and in the replay of a backup', async () => {
     const cluster = new BackedUpCluster([1, 2, 3]);
     await cluster.withBackup(() => cluster.startAll());

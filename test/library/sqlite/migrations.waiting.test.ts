@@ -17,7 +17,6 @@ import {
   COMMANDS,
   FIRST,
   FileCluster,
-  HAS_SQLITE,
   SECOND,
   TRANSFER,
 } from './bank.ts';
@@ -64,7 +63,7 @@ const rebuilding = (migrations: string[]) => () =>
 const authors = ({ db }: { db: Database }) =>
   db.prepare('SELECT author FROM posts', { returnArrays: true, readBigInts: true }).all();
 
-describe.skipIf(!HAS_SQLITE)('migrations', { timeout: 180_000 }, () => {
+describe('migrations', { timeout: 180_000 }, () => {
   test('rebuild a table with foreign keys off, which are on again for the next one', async () => {
     const cluster = new FileCluster();
     cluster.machine = rebuilding(REBUILT);

@@ -3,7 +3,6 @@
 import { readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { HAS_SQLITE } from './bank.ts';
 import { fileCluster, memoryCluster } from './database.ts';
 
 const ROLES = `CREATE TABLE roles (id INTEGER PRIMARY KEY, name); CREATE TABLE notes (n UNIQUE);
@@ -18,7 +17,7 @@ async function open() {
   return { db, notes: async () => (await db.values('SELECT n FROM notes ORDER BY n')).flat() };
 }
 
-describe.runIf(HAS_SQLITE)('a script', () => {
+describe('a script', () => {
   test('may have comments and quoted names anywhere', async () => {
     const { db, notes } = await open();
     await db.exec(`PRAGMA "foreign_keys" /* rebuild */ = OFF; BEGIN TRANSACTION first;
@@ -121,7 +120,7 @@ describe.runIf(HAS_SQLITE)('a script', () => {
   });
 });
 
-describe.runIf(HAS_SQLITE)('a transaction', () => {
+describe('a transaction', () => {
   test('fails with a call that it has not awaited, unless the error has a handler', async () => {
     const { db, notes } = await open();
     const insert = 'INSERT INTO notes VALUES (1)';

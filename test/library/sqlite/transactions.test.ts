@@ -10,7 +10,7 @@ import {
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { testCluster } from '../../../src/verify/testing/index.ts';
 import { until } from '../../support/process-wait.ts';
-import { bank, HAS_SQLITE } from './bank.ts';
+import { bank } from './bank.ts';
 import {
   ACCOUNTS,
   balancesIn,
@@ -49,7 +49,7 @@ async function virtualCluster() {
   return Object.assign(cluster, { db, log });
 }
 
-describe.runIf(HAS_SQLITE)('the SQL of a transaction', { timeout: 180_000 }, () => {
+describe('the SQL of a transaction', { timeout: 180_000 }, () => {
   test('has objects, arrays, named parameters, bytes and 64-bit integers', async () => {
     const { db } = await memoryCluster();
     await db.exec('CREATE TABLE t (id INTEGER PRIMARY KEY, data BLOB, note TEXT)');
@@ -262,7 +262,7 @@ describe.runIf(HAS_SQLITE)('the SQL of a transaction', { timeout: 180_000 }, () 
   });
 });
 
-describe.runIf(HAS_SQLITE)('transactions together', { timeout: 180_000 }, () => {
+describe('transactions together', { timeout: 180_000 }, () => {
   test('lose no update and run once each, from callers on all nodes', async () => {
     const cluster = await fileCluster();
     await cluster.db(1).exec(ACCOUNTS);
@@ -479,7 +479,7 @@ describe.runIf(HAS_SQLITE)('transactions together', { timeout: 180_000 }, () => 
   });
 });
 
-describe.runIf(HAS_SQLITE)('a node of sqliteDatabase()', { timeout: 180_000 }, () => {
+describe('a node of sqliteDatabase()', { timeout: 180_000 }, () => {
   test('never drops a transaction that it cannot repeat', async () => {
     const cluster = await fileCluster();
     await cluster.db(1).exec(ACCOUNTS);

@@ -20,7 +20,6 @@ import { sqlite } from '../../../../src/library/sqlite/native.ts';
 import { runHere } from '../../../cli/program.ts';
 import { until } from '../../../support/process-wait.ts';
 import { sampledInCi } from '../../../support/proof.ts';
-import { hasSqlite } from '../../../support/requirements.ts';
 import { bank } from '../bank.ts';
 import { BackedUpCluster } from './cluster.ts';
 
@@ -46,7 +45,7 @@ async function exported(cluster: BackedUpCluster): Promise<unknown[]> {
   return cluster.exported(new Date(), ROWS);
 }
 
-describe.skipIf(!hasSqlite())('continuous backup', { timeout: 120_000 }, () => {
+describe('continuous backup', { timeout: 120_000 }, () => {
   test('refuses settings with which it would store nothing', async () => {
     const cluster = new BackedUpCluster();
     const refuses = (settings: object, text: RegExp) => {

@@ -71,14 +71,14 @@ describe('migrations', { timeout: 180_000 }, () => {
   });
 
   test('name their mistakes before the node starts', () => {
-    const after = (script: string) => rebuilding([...REBUILT.slice(0, 2), script]);
-    expect(after('SELECT 1; DROP TABLE users')).toThrow(
+    const migrating = (script: string) => rebuilding([...REBUILT.slice(0, 2), script]);
+    expect(migrating('SELECT 1; DROP TABLE users')).toThrow(
       /PRAGMA foreign_keys = OFF. It stops at `DROP TABLE users`/,
     );
-    expect(after('PRAGMA foreign_keys = OFF; DELETE FROM users')).toThrow(
+    expect(migrating('PRAGMA foreign_keys = OFF; DELETE FROM users')).toThrow(
       'rows of posts refer to missing rows of users',
     );
-    expect(after(`SELECT '${'x'.repeat(17e6)}'`)).toThrow(
+    expect(migrating(`SELECT '${'x'.repeat(17e6)}'`)).toThrow(
       /migration 3 has \d+ bytes, but the limit is/,
     );
   });

@@ -569,7 +569,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     impact: 'degraded',
     meaning: {
       server: 'An alarm is active, and writes may be refused until it is disarmed.',
-      library: 'A node of release 0.4 reports an alarm in health().alarms.',
+      library: 'A node of a newer release reports a problem that this one does not know.',
     },
     advice: {
       server: serverText('ALARM'),

@@ -1,4 +1,4 @@
-// Scheduled backups of a large store under load, with members that are killed or cut off, and beside release 0.3.
+// Scheduled backups of a large store under load, with members that are killed or cut off, and beside the last release.
 
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// A restore at an empty start between real processes. restore-at-start.proof.test.ts has kills, TLS and release 0.3.
+// A restore at an empty start between real processes. restore-at-start.proof.test.ts has kills and TLS.
 
 import { expect, test } from 'vitest';
 import { runHere, succeeds } from '../../cli/program.ts';

@@ -1,4 +1,4 @@
-// A restore at an empty start between real processes: its advice, kills, peer security and release 0.3.
+// A restore at an empty start between real processes: its advice, kills and peer security.
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// Scheduled backups between real processes. backups.proof.test.ts has large stores, kills and older releases.
+// Scheduled backups between real processes. backups.proof.test.ts has large stores, kills and the last release.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

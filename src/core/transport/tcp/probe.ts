@@ -4,10 +4,11 @@
 import { NO_NODE } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
 import { decodeHello, encodeHello } from '../../wire/handshake.ts';
+import { FORMATS_MIN } from '../../wire/message.ts';
 import { parseAddress } from '../address.ts';
 import type { Answer } from '../transport.ts';
 import type { Socket, SocketError } from './connections.ts';
-import { HelloReader, hasCommonVersion, hello, isOtherCluster, problemOf } from './handshake.ts';
+import { HelloReader, hello, isOtherCluster, problemOf } from './handshake.ts';
 import type { LinkHost } from './host.ts';
 import { formatProblem, HUNG_UP, socketProblem } from './problems.ts';
 import { scopeProblem } from './scope.ts';
@@ -106,7 +107,7 @@ function answerOf(host: LinkHost, socket: Socket, bytes: Uint8Array): Answer {
   const unproven = host.keyProblem(socket, theirs, 'dialed') ?? scopeProblem(theirs, host.self);
   if (unproven !== null) return { problem: unproven };
   if (refusal === 'cluster') host.onHello(theirs);
-  if (refusal !== null || introduction === null || !hasCommonVersion(theirs, host.self)) {
+  if (refusal !== null || introduction === null || theirs.versionMax < FORMATS_MIN) {
     const problem = problemOf(theirs, host.self, node) ?? 'it does not identify itself';
     return { problem, ...(isOtherCluster(theirs, host.self) && { isOtherCluster: true }) };
   }

@@ -24,6 +24,9 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - id: names
         run: |
           node --input-type=module >>"$GITHUB_OUTPUT" <<'END'

@@ -14,6 +14,7 @@ const FORWARDING = ['start', 'playground', 'sim', 'lab'];
 const clone = temporaryDirectory();
 afterAll(() => removeDirectory(clone));
 cpSync('scripts', join(clone, 'scripts'), { recursive: true });
+cpSync('package.json', join(clone, 'package.json'));
 for (const folder of ['src', 'test', 'bench']) mkdirSync(join(clone, folder));
 
 test.each(Object.keys(scripts).filter(name => !FORWARDING.includes(name)))(

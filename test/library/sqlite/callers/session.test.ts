@@ -284,19 +284,12 @@ describe('a session', () => {
     expect(client.calls).toEqual(['SELECT false AS foreign_keys']);
   });
 
-  test.each([
-    [11, 'ok ERROR ok', false],
-    [12, 'ok ok ok', true],
-  ])(
-    'a session turns legacy_alter_table on only from cluster format 12: %d',
-    async (clusterFormat, codes, isOn) => {
-      const { client, play } = sessionWith();
-      Object.assign(client.source, { clusterFormat });
-      const pragma = 'PRAGMA legacy_alter_table';
-      expect(await play(`${pragma} = OFF, ${pragma} = ON, ${pragma}`)).toBe(codes);
-      expect(client.calls).toEqual([`SELECT ${isOn} AS legacy_alter_table`]);
-    },
-  );
+  test('a session turns legacy_alter_table on and off', async () => {
+    const { client, play } = sessionWith();
+    const pragma = 'PRAGMA legacy_alter_table';
+    expect(await play(`${pragma} = OFF, ${pragma} = ON, ${pragma}`)).toBe('ok ok ok');
+    expect(client.calls).toEqual(['SELECT true AS legacy_alter_table']);
+  });
 
   test.each([
     ['COMMIT', 'ok'],

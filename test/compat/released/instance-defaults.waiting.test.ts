@@ -20,7 +20,7 @@ test.runIf(hasHistory())(
     const instances = (await freePorts(5)).map(port => `127.0.0.1:${port}`);
     const start = async (release: Release, i: number) => {
       const node = await release.createNode({
-        ...{ instances, address: instances[i]!, voters: 3, finishUpgrade: false },
+        ...{ instances, address: instances[i]!, voters: 3, finishUpgrade: release === older },
         checkpoint: { store: release.backupDirectory(store), leaseMs: 4000 },
         transport: release.tcpTransport(),
       });

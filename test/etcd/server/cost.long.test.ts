@@ -37,7 +37,7 @@ beforeAll(async () => {
     () => servers.find(({ member }) => member.driver.isLeader) ?? null,
     20_000,
   );
-  client = new EtcdClient({ endpoints: leader.clientUrls });
+  client = new EtcdClient({ endpoints: leader.clientUrls, deadlineMs: 30_000 });
 });
 
 afterEach(() => void vi.restoreAllMocks());

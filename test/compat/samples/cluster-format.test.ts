@@ -1,4 +1,4 @@
-// The bytes that announce and record cluster formats 5 to 11. Their commands are in json-shapes.txt.
+// The bytes that announce and record cluster formats 5 to 13. Their commands are in json-shapes.txt.
 
 import { expect, test } from 'vitest';
 import { resultOf } from '../../../src/core/replica/driver/apply/apply-batch.ts';
@@ -7,6 +7,7 @@ import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
 import { ByteReader, ByteWriter } from '../../../src/core/wire/bytes.ts';
 import { decodeEntries } from '../../../src/core/wire/entry.ts';
 import { decodeIntroduction, encodeIntroduction } from '../../../src/core/wire/introduction.ts';
+import { contentOf, stampedData } from '../../../src/library/node/formats/envelope.ts';
 
 const NODE = { cluster: 1, birth: 2, run: 3, address: 'a', returns: false, isLed: true, index: 4 };
 
@@ -45,4 +46,11 @@ test.each([
   [6, '0107021300808080808080800200', 2 ** 50 + 7],
 ])('the entry that opens a session of a server in format %d', (_, hex, id) => {
   expect(decodeEntries(new ByteReader(Buffer.from(hex, 'hex'))).map(resultOf)).toEqual([id]);
+});
+
+test('the stamp of a command in format 13', () => {
+  const stamp = { time: 300, seed: 1, extraSeed: [2, 3, 2 ** 32 - 1] } as const;
+  const hex = '0109ac02010000000200000003000000ffffffff37';
+  expect(Buffer.from(stampedData(Uint8Array.of(0x37), stamp)).toString('hex')).toBe(hex);
+  expect(contentOf(Buffer.from(hex, 'hex'))).toMatchObject({ stamp, command: { 0: 0x37 } });
 });

@@ -7,9 +7,10 @@
 //     1 3 fence command        applied only while the proposer holds a lock; may contain another envelope
 //     1 4 trace command        proposed with a trace context; may contain another envelope
 //     1 5 time seed command    with the proposer's time and a random seed; may contain another envelope
-//     1 6 key command          applied once for its idempotency key; contains the envelope 5
+//     1 6 key command          applied once for its idempotency key; contains the envelope 5 or 9
 //     1 7 command              a lock command in binary form (lock-command-codec.ts)
 //     1 8 alone json           a command of the write lock (node/transactions); `alone` is 1 if it needs a batch of its own
+//     1 9 time seed command    as the envelope 5, with a seed of 128 bits (stamp.ts)
 
 import { KontikiError } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
@@ -36,6 +37,7 @@ const STAMPED = 5;
 const KEYED = 6;
 const LOCK = 7;
 const TRANSACTION = 8;
+const WIDE_STAMPED = 9;
 /** The header of an internal command as text, to be encoded together with its JSON. */
 export const INTERNAL_PREFIX = String.fromCharCode(ENVELOPE, INTERNAL);
 const SCHEMA_PREFIX = utf8Of('{"kind":"schema"', INTERNAL_PREFIX);
@@ -152,12 +154,28 @@ export function fencedData(data: Uint8Array, { name, token }: Fence): Uint8Array
 }
 
 /** Adds a stamp to the output of commandData(). */
-export function stampedData(data: Uint8Array, { time, seed }: Stamp): Uint8Array {
+export function stampedData(data: Uint8Array, { time, seed, extraSeed }: Stamp): Uint8Array {
   return framed(data, writer => {
-    writer.u8(STAMPED);
+    writer.u8(extraSeed === undefined ? STAMPED : WIDE_STAMPED);
     writer.varint(time);
     writer.u32(seed);
+    for (const word of extraSeed ?? []) writer.u32(word);
   });
+}
+
+/** The command in the data, if its stamp has no `extraSeed`. */
+export function withNarrowStamp(data: Uint8Array): UserCommand | null {
+  if (!isStamped(data) || data[1] === WIDE_STAMPED || isTransaction(data)) return null;
+  const content = contentOf(data) as UserCommand;
+  return content.stamp !== undefined && content.stamp.extraSeed === undefined ? content : null;
+}
+
+/** Encodes a user's command again, with another stamp. */
+export function restampedData(content: UserCommand, stamp: Stamp): Uint8Array {
+  const { command, version, key, fence, trace } = content;
+  const stamped = stampedData(commandData(command, version), stamp);
+  const keyed = key === undefined ? stamped : keyedData(stamped, key);
+  return tracedData(fence === null ? keyed : fencedData(keyed, fence), trace);
 }
 
 export function transactionData(command: Uint8Array, runsAlone: boolean): Uint8Array {
@@ -216,11 +234,16 @@ export function contentOf(data: Uint8Array): Content {
   if (kind === TRACED) return tracedContent(data, reader);
   if (kind === STAMPED)
     return wrapped(data, reader, { stamp: { time: reader.varint(), seed: reader.u32() } });
+  if (kind === WIDE_STAMPED) {
+    const [time, seed] = [reader.varint(), reader.u32()];
+    const extraSeed = [reader.u32(), reader.u32(), reader.u32()] as const;
+    return wrapped(data, reader, { stamp: { time, seed, extraSeed } });
+  }
   if (kind === KEYED)
     return wrapped(data, reader, { key: jsonCodec.decode(reader.bytes()) as string });
   if (kind === TRANSACTION)
     return { note: null, version: 1, command: data.subarray(3), fence: null, isTransaction: true };
-  if (kind > TRANSACTION) throw newerCommand(`kind ${kind}`);
+  if (kind > WIDE_STAMPED) throw newerCommand(`kind ${kind}`);
   const version = kind === VERSIONED ? reader.varint() : 1;
   const rest = data.subarray(data.length - reader.remaining);
   if (kind !== INTERNAL) return { note: null, version, command: rest, fence: null };

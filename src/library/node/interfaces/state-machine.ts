@@ -39,7 +39,7 @@ export interface Versioned<Command> {
  * context, with no clock, randomness, I/O or promises.
  *
  * apply() refuses a command by throwing an Error or your own subclass of it. The caller gets a RefusedError, and nobody
- * else is affected. Nothing is rolled back, so validate before the first change. After a TypeError, RangeError or other
+ * else is affected. Only objectMachine() takes changes back, so validate before the first change. After a TypeError, RangeError or other
  * built-in error, every node rebuilds its state without the command. That is correct, but as slow as a restart.
  */
 export interface StateMachine<Command, Result, State> extends Versioned<Command> {

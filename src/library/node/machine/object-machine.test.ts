@@ -88,3 +88,56 @@ test('checkMachine() and checkUpgrade() supply the context', { timeout: 60_000 }
   const result = await checkUpgrade({ from: lottery, to, command: () => draw }, { seeds: 2 });
   expect(result).toEqual({ canRollBack: false });
 });
+
+test('the sequence for a seed of 128 bits stays the same too, and depends on all of it', () => {
+  const numbers = (last: number) => {
+    const stamp = { time: 1, seed: 5, extraSeed: [6, 7, last] } as const;
+    return Array.from({ length: 5 }, commandContext({ index: 7, term: 1, stamp }).random);
+  };
+  expect(numbers(8)).toMatchInlineSnapshot(`
+    [
+      0.5094220624667586,
+      0.8873015445472361,
+      0.6368670021769264,
+      0.7545694559854014,
+      0.23321931792588735,
+    ]
+  `);
+  expect(numbers(9)[0]).not.toBe(numbers(8)[0]);
+});
+
+const bank = () =>
+  objectMachine({
+    state: { accounts: new Map([['ann', { cents: 100 }]]) },
+    commands: {
+      move({ accounts }, { to, clones }: { to: string; clones?: boolean }) {
+        accounts.get('ann')!.cents -= 30;
+        if (clones) structuredClone(accounts);
+        if (!accounts.has(to)) throw new Error(`there is no account ${to}`);
+        accounts.get(to)!.cents += 30;
+      },
+    },
+  });
+
+test.each([
+  [true, false, 100],
+  [true, true, 100],
+  [false, false, 70],
+])(
+  'a command that throws (upgrade finished: %s, with structuredClone(): %s) leaves %i cents, also in a replay',
+  async (finishUpgrade, clones, cents) => {
+    await using cluster = await testCluster(3, { machine: bank, ...({ finishUpgrade } as object) });
+    await cluster.crash(2);
+    // A node that has just started does not know the cluster's format yet.
+    await cluster.restart(2);
+    const refused = cluster.node(2).propose({ type: 'move', to: 'bob', clones }, { key: 'k' });
+    await expect(cluster.run(refused)).rejects.toThrow('there is no account bob');
+    await cluster.propose({ type: 'move', to: 'ann', clones });
+    await cluster.crash(3);
+    await cluster.restart(3);
+    for (const node of cluster.nodes)
+      expect(await cluster.run(node.read(({ state }) => state.accounts.get('ann')))).toEqual({
+        cents,
+      });
+  },
+);

@@ -8,10 +8,12 @@ import {
   type CommandContext,
   commandContext,
   NEEDS_STAMPS,
+  type StampedContext,
 } from '../interfaces/command-context.ts';
-import type { ApplyContext, StateMachine, Versioned } from '../interfaces/state-machine.ts';
+import type { StateMachine, Versioned } from '../interfaces/state-machine.ts';
 import { SCANNER, type StateScanner } from '../interfaces/state-scanner.ts';
 import { COMMANDS, INITIAL_STATE, MIGRATES, TYPES } from '../interfaces/state-shape.ts';
+import { runOnDraft } from './draft/draft.ts';
 import { scanObject } from './object-scanner.ts';
 
 /** The functions of the commands, by their `type`. Each gets the state, its command and the context. */
@@ -44,7 +46,7 @@ export interface ObjectMachineOptions<State, Handlers>
   extends Versioned<{ readonly type: string }> {
   /** The state before the first command, as plain data. The machine works on its own copy. */
   readonly state: State;
-  /** One synchronous function for each type of command, which changes the state in place. It refuses a command by throwing before its first change. */
+  /** One synchronous function for each type of command, which changes the state in place. If it throws, the command is refused and changes nothing. */
   readonly commands: Handlers;
   /** Turns a restored state, which may come from an older version, into the present shape. */
   // biome-ignore lint/suspicious/noExplicitAny: the shapes of older versions are no longer in the program.
@@ -89,13 +91,15 @@ export function objectMachine<State extends object, Handlers extends CommandHand
     get state() {
       return state;
     },
-    apply(command: { readonly type: string } | null, context: ApplyContext): unknown {
+    apply(command: { readonly type: string } | null, context: StampedContext): unknown {
       const type = command?.type;
       if (typeof type !== 'string' || !Object.hasOwn(commands, type)) {
         const types = Object.keys(commands).join(', ');
         throw new Error(`there is no command of the type ${show(type)}. The types are ${types}.`);
       }
-      return commands[type]!(state, command as never, commandContext(context));
+      const run = (on: State) => commands[type]!(on, command as never, commandContext(context));
+      const isDirect = context.stamp?.extraSeed === undefined || context.isDirect;
+      return isDirect ? run(state) : runOnDraft(state, run);
     },
     snapshot: () => state,
     restore(saved: State): void {

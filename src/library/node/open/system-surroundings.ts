@@ -1,5 +1,6 @@
 // The real clock, random source, calendars and diagnostics for the nodes of this process.
 
+import { getRandomValues } from 'node:crypto';
 import { channel } from 'node:diagnostics_channel';
 import { hostname } from 'node:os';
 import { escapeControls } from '../../../core/base/escape.ts';
@@ -11,9 +12,18 @@ import type { Surroundings } from './open-node.ts';
 import { watchResources } from './system-resources.ts';
 import { sideFilesIn } from './system-side-files.ts';
 
+const words = new Uint32Array(1024);
+let left = 0;
+
+/** The seeds of commands come from here, and the state of Math.random() can be computed from a few of its numbers. */
+function secureRandom(): number {
+  if (left === 0) left = getRandomValues(words).length;
+  return ((words[--left]! >>> 5) * 2 ** 26 + (words[--left]! >>> 6)) / 2 ** 53;
+}
+
 export const systemSurroundings: Surroundings = {
   clock: systemClock,
-  random: Math.random,
+  random: secureRandom,
   createCalendar: systemCalendar,
   hostName: hostname(),
   processFacts,

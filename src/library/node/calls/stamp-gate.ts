@@ -1,0 +1,48 @@
+// Gives a command the stamp of the cluster's format. A node that has just started does not know that format yet.
+
+import type { Clock } from '../../../core/base/clock.ts';
+import type { Driver } from '../../../core/replica/driver/driver.ts';
+import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import { isStamped, restampedData, withNarrowStamp } from '../formats/envelope.ts';
+import { type Stamp, WIDE_STAMP_FORMAT } from '../formats/stamp.ts';
+
+export interface StampGateParts {
+  readonly clock: Clock;
+  readonly requestTimeoutMs: number;
+  readonly reader: Pick<Driver, 'read'>;
+  format(): number;
+  stamp(): Stamp;
+  /** Called before a command with a stamp is proposed. */
+  beforeStamped(): void;
+}
+
+export class StampGate {
+  readonly #parts: StampGateParts;
+  #hasCaughtUp = false;
+
+  constructor(parts: StampGateParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the data to propose, or null if the command has to wait for catchUp(). */
+  admit(data: Uint8Array): Uint8Array | null {
+    if (!isStamped(data)) return data;
+    const { beforeStamped, format, stamp } = this.#parts;
+    beforeStamped();
+    const isWide = format() >= WIDE_STAMP_FORMAT;
+    const narrow = isWide || !this.#hasCaughtUp ? withNarrowStamp(data) : null;
+    if (narrow === null) return data;
+    return isWide ? restampedData(narrow, { ...stamp(), time: narrow.stamp!.time }) : null;
+  }
+
+  /** `send` gets the time that is left. */
+  catchUp(sink: ProposalSink, timeoutMs: number | undefined, send: (ms: number) => void): void {
+    const { clock, reader, requestTimeoutMs } = this.#parts;
+    const deadline = clock.now() + (timeoutMs ?? requestTimeoutMs);
+    const ready = () => {
+      this.#hasCaughtUp = true;
+      send(Math.max(1, deadline - clock.now()));
+    };
+    reader.read({ ready, failed: error => sink.failed(error) }, timeoutMs);
+  }
+}

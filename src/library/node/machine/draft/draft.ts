@@ -1,0 +1,156 @@
+// Runs a command on a view of its state, so that a command that throws leaves the state as it was (docs/adr/0014).
+
+import { isApplyBug } from '../../formats/reply.ts';
+import { RUN_DIRECTLY } from '../../interfaces/command-context.ts';
+import type { Overlay } from './overlay.ts';
+import { ArrayHandler, CollectionHandler, ObjectHandler, TARGET, type ViewHost } from './views.ts';
+
+type Fields = Record<string | symbol, unknown>;
+
+/**
+ * Returns the command's result, or throws its error with the state unchanged. Throws RUN_DIRECTLY, also with the state
+ * unchanged, if the view may be the cause of the failure.
+ */
+export function runOnDraft<State extends object>(
+  state: State,
+  command: (state: State) => unknown,
+): unknown {
+  const draft = new Draft();
+  try {
+    return draft.commit(command(draft.view(state) as State));
+  } catch (error) {
+    draft.abort();
+    // structuredClone() and other native functions refuse a proxy.
+    const isOfView = isApplyBug(error) || (error as Error | null)?.name === 'DataCloneError';
+    throw draft.hasGivenUp || isOfView ? RUN_DIRECTLY : error;
+  }
+}
+
+class Draft implements ViewHost {
+  hasGivenUp = false;
+  /** The view of each object that the command has seen. An object that it has created is its own view. */
+  readonly #views = new Map<object, object>();
+  /** The frozen objects by their views, which are copies. */
+  #frozen: Map<unknown, object> | null = null;
+  /** The objects that the command has created and put into the state. They may contain views. */
+  readonly #created: object[] = [];
+  readonly #overlays: Overlay<unknown>[] = [];
+  readonly #undos: (() => void)[] = [];
+
+  view(value: unknown): unknown {
+    if (!isObject(value)) return value;
+    let view = this.#views.get(value);
+    if (view === undefined) this.#views.set(value, (view = this.#createView(value)));
+    return view;
+  }
+
+  store(value: unknown): unknown {
+    const target = this.targetOf(value);
+    if (isObject(target) && !this.#views.has(target)) {
+      this.#views.set(target, target);
+      this.#created.push(target);
+    }
+    return target;
+  }
+
+  targetOf(value: unknown): unknown {
+    return isObject(value)
+      ? ((value as Fields)[TARGET] ?? this.#frozen?.get(value) ?? value)
+      : value;
+  }
+
+  onCommit(overlay: Overlay<unknown>): void {
+    this.#overlays.push(overlay);
+  }
+
+  onAbort(undo: () => void): void {
+    this.#undos.push(undo);
+  }
+
+  giveUp(): never {
+    this.hasGivenUp = true;
+    throw RUN_DIRECTLY;
+  }
+
+  /** Returns the result without views. */
+  commit(result: unknown): unknown {
+    // The command may have caught the error.
+    if (this.hasGivenUp) this.giveUp();
+    const seen = new Set<object>();
+    for (const created of this.#created) this.#withoutViews(created, seen);
+    const plain = this.#withoutViews(result, seen);
+    for (const overlay of this.#overlays) overlay.commit();
+    return plain;
+  }
+
+  abort(): void {
+    for (const undo of this.#undos.reverse()) undo();
+  }
+
+  #createView(value: object): object {
+    const prototype: unknown = Object.getPrototypeOf(value);
+    if (prototype === Object.prototype || prototype === null)
+      return Object.isExtensible(value)
+        ? new Proxy(value as Fields, new ObjectHandler(this))
+        : this.#frozenCopy(value, Object.create(prototype));
+    if (prototype === Array.prototype)
+      return Object.isExtensible(value)
+        ? new Proxy(value as unknown[], new ArrayHandler(this))
+        : this.#frozenCopy(value, []);
+    if (prototype === Map.prototype || prototype === Set.prototype)
+      return new Proxy(value as Set<unknown>, new CollectionHandler(this, value as Set<unknown>));
+    // Dates and bytes go to native functions, so the command gets them as they are.
+    if (value instanceof Date) {
+      const time = value.getTime();
+      this.onAbort(() => value.setTime(time));
+    } else if (ArrayBuffer.isView(value)) {
+      const bytes = new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+      const before = bytes.slice();
+      this.onAbort(() => bytes.set(before));
+    } else this.giveUp();
+    return value;
+  }
+
+  /** A proxy must return the very values of a frozen object, whose changes would then go unnoticed. */
+  #frozenCopy(value: object, copy: object): object {
+    if (!Object.isFrozen(value) || Object.hasOwn(value, '__proto__')) this.giveUp();
+    for (const [key, field] of Object.entries(value)) (copy as Fields)[key] = this.view(field);
+    (this.#frozen ??= new Map()).set(copy, value);
+    return Object.freeze(copy);
+  }
+
+  /** Replaces the views within a value that the command has created. */
+  #withoutViews(value: unknown, seen: Set<object>): unknown {
+    if (!isObject(value)) return value;
+    const target = this.targetOf(value);
+    if (target !== value || seen.has(value)) return target;
+    if (value instanceof Date || ArrayBuffer.isView(value)) return value;
+    seen.add(value);
+    const plain = (inner: unknown) => this.#withoutViews(inner, seen);
+    if (value instanceof Map) {
+      const entries = [...value].map(entry => entry.map(plain));
+      value.clear();
+      for (const [key, inner] of entries) value.set(key, inner);
+    } else if (value instanceof Set) {
+      const keys = [...value].map(plain);
+      value.clear();
+      for (const key of keys) value.add(key);
+    } else {
+      const prototype: unknown = Object.getPrototypeOf(value);
+      // An instance of a class may hide a view in a private field.
+      if (!Array.isArray(value) && prototype !== Object.prototype && prototype !== null)
+        this.giveUp();
+      for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+        const inner = (value as Fields)[key];
+        const replaced = plain(inner);
+        if (isObject(inner) && replaced !== inner && !Reflect.set(value, key, replaced))
+          this.giveUp();
+      }
+    }
+    return value;
+  }
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
+}

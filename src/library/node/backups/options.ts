@@ -6,6 +6,7 @@ import { messageOf } from '../../../core/base/errors.ts';
 import type { Lineage } from '../../../core/members/lineage.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
 import type { BackupTimes } from '../../../core/replica/backup-policy.ts';
+import { checkUnambiguous } from '../../../shared/coordination/schedules/ambiguous-times.ts';
 import type { CreateCalendar } from '../../../shared/coordination/schedules/calendar.ts';
 import type { BackupBytes } from './format.ts';
 import { checkTarget } from './log/target.ts';
@@ -146,13 +147,15 @@ export function dueTimes(
   now: number,
 ): BackupTimes | null {
   if (cron === undefined) return everyMs === undefined ? null : last => last + everyMs;
+  let calendar: ReturnType<CreateCalendar>;
   try {
-    const calendar = createCalendar(cron, timeZone);
+    calendar = createCalendar(cron, timeZone);
     if (calendar.next(now) === null) throw new Error('it is never due');
-    return last => calendar.next(last) ?? Number.POSITIVE_INFINITY;
   } catch (error) {
     throw invalid(
       `backups.cron ${JSON.stringify(cron)} in ${timeZone} is not a valid schedule: ${messageOf(error)}`,
     );
   }
+  checkUnambiguous(cron, timeZone);
+  return last => calendar.next(last) ?? Number.POSITIVE_INFINITY;
 }

@@ -4,7 +4,6 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { generatedCrons } from '../../../../test/support/cron-expressions.ts';
 import { systemCalendar } from '../system-calendar.ts';
 import { ambiguityOf, portableCron } from './cron-syntax.ts';
-import { CronWarnings } from './cron-warnings.ts';
 import { parsePolicy } from './definition.ts';
 
 const NOW = Date.parse('2026-03-04T10:07:20Z');
@@ -32,18 +31,15 @@ test.each([
 ])('%s is refused', (cron, text) => expect(() => stored(cron)).toThrow(text));
 
 test.each([
-  ['0 12 * * ? *', /03-04T10:12.*T11:12.*T12:12.*EventBridge/],
-  ['0 9 1-7 * 1', /03-05T09:00.*node-cron/],
-  ['0 0 9 ? * 2', /03-10T09:00.*Quartz/],
+  ['0 12 * * ? *', /EventBridge/],
+  ['0 9 1-7 * 1', /node-cron/],
+  ['0 0 9 ? * 2', /Quartz/],
   ['0 9 1-7 * +1', null],
   ['0 0 9 ? * MON#2', null],
   ['Tue, 01 Jan 2030 09:00:00 GMT', null],
-])('%s keeps its meaning, with the warning %s', (cron, warning) => {
-  const warn = vi.fn();
-  const warnings = new CronWarnings({ ...SYSTEM, warn });
-  for (let i = 0; i < 2; i++) warnings.check({ cron });
-  expect(stored(cron)).toBe(cron);
-  expect(warn.mock.calls.flat()).toEqual(warning ? [expect.stringMatching(warning)] : []);
+])('%s is stored as it is, unless it has the refusal %s', (cron, refusal) => {
+  if (refusal === null) expect(stored(cron)).toBe(cron);
+  else expect(() => stored(cron)).toThrow(refusal);
 });
 
 test('a generated expression that earlier releases accepted is not changed', () => {

@@ -29,7 +29,7 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ['@weekends', '0 0 * * 0,6'],
 ]);
 
-/** Returns the expression in the calendar's syntax. Throws if it needs rewriting and is also ambiguous. */
+/** Returns the expression in the calendar's syntax. */
 export function portableCron(cron: string): string {
   const fields = fieldsOf(cron);
   if (fields === null) return ALIASES.get(cron.trim().toLowerCase()) ?? cron;
@@ -38,7 +38,6 @@ export function portableCron(cron: string): string {
     text.replace(/[^,+]+/g, item => rewriteItem(item, FIELDS[first + i]!)),
   );
   if (rewritten.every((text, i) => text === fields[i])) return cron;
-  if (ambiguityOf(cron) !== null) throw new Error('it is ambiguous.');
   return rewritten.join(' ');
 }
 

@@ -5,6 +5,7 @@ import { type Clock, wallOf } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { TTL_MS } from '../locks/lock.ts';
 import type { Fence } from '../locks/lock-table.ts';
+import { checkUnambiguous } from './ambiguous-times.ts';
 import type { CreateCalendar } from './calendar.ts';
 import { ambiguityOf, portableCron } from './cron-syntax.ts';
 import { intervalExpression } from './interval.ts';
@@ -210,7 +211,7 @@ function expressionOf({
   return intervalExpression(everyMs);
 }
 
-/** Returns the expression as it is stored: in a form that a leader of an older release reads too. */
+/** Returns the expression as it is stored: in the calendar's own syntax. */
 function checkedCron(
   cron: string,
   timeZone: string,
@@ -227,6 +228,7 @@ function checkedCron(
     );
   }
   if (next === null) throw invalid(`${JSON.stringify(cron)} in ${timeZone} is never due.`);
+  checkUnambiguous(cron, timeZone);
   return portableCron(cron);
 }
 

@@ -1,9 +1,11 @@
 // The calls for stored schedules, and the validation of their arguments. Embedded nodes and the client share them.
 
 import { checkNames, invalid, wrongValue } from '../../../../core/base/check-options.ts';
+import { wallOf } from '../../../../core/base/clock.ts';
 import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
 import { jsonTextOf } from '../../../../core/base/json-codec.ts';
 import { utf8Of } from '../../../../core/base/utf8.ts';
+import { checkMilliseconds } from '../ambiguous-times.ts';
 import { UPSERT_RESULTS, type UpsertCommand } from '../commands.ts';
 import {
   checkName,
@@ -164,6 +166,7 @@ function definitionOf(given: UpsertOptions, environment: ScheduleEnvironment): D
     throw invalid(
       'at must be a valid Date, milliseconds since 1970, or an ISO string with an offset such as 2030-01-31T09:00:00+01:00, after the start of 1970 and before the year 10000.',
     );
+  checkMilliseconds(time, wallOf(environment.clock));
   return { cron: oneOffExpression(time), timeZone: 'UTC', ...parsePolicies(given) };
 }
 

@@ -242,7 +242,7 @@ test.concurrent('`kontiki sql` only reads, is bounded, and is logged without its
     });
   expect(await db.all('SELECT token FROM users')).toHaveLength(1);
   const log = service.log.join('\n');
-  expect(log).toContain(`an operator runs sql "SELECT id, 1.5 AS n FROM users WHERE token = '?'`);
+  expect(log).toContain("an operator runs sql \"`SELECT id, ? AS n FROM users WHERE token = '...'");
   expect(log).not.toContain('hunter2');
 });
 

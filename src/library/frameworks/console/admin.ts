@@ -6,8 +6,9 @@ import { ApiError, type ConsoleSource } from '../../../shared/console/source.ts'
 import { BucketError } from '../../node/backups/catalog.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
+import { excerptOf } from '../../sqlite/sql/excerpt.ts';
 import { apiErrorOf } from './api-error.ts';
-import { readSql, withoutStrings } from './sql.ts';
+import { readSql } from './sql.ts';
 
 type Node = KontikiNode<AnyStateMachine>;
 type AdminSource = Awaited<ReturnType<NonNullable<ConsoleSource['admin']>>>;
@@ -38,7 +39,7 @@ export function adminCalls(node: Node): AdminSource {
         return { cluster: String(cluster), index, createdAt: createdAt.getTime() };
       }),
     sql: ({ sql }) =>
-      logged(node, `sql ${JSON.stringify(withoutStrings(sql))}`, () => readSql(node, sql), false),
+      logged(node, `sql ${JSON.stringify(excerptOf(sql))}`, () => readSql(node, sql), false),
     repair: ({ keep }) =>
       logged(node, `repair --keep ${JSON.stringify(keep)}`, async () => {
         const found = memberOf(node, keep);

@@ -6,7 +6,7 @@ import type { SqlCell } from '../../../shared/console/api.ts';
 import { ApiError } from '../../../shared/console/source.ts';
 import { logged } from '../../frameworks/console/admin.ts';
 import { requestOf } from '../../frameworks/console/http.ts';
-import { withoutStrings } from '../../frameworks/console/sql.ts';
+import { excerptOf } from '../../sqlite/sql/excerpt.ts';
 import { kindOf, statementsOf } from '../../sqlite/sql/statements.ts';
 import type { AdminParts } from './admin-port.ts';
 import { runOnFile } from './file-sql.ts';
@@ -26,7 +26,7 @@ export async function serveWrite(
     const sql = statementIn(
       await requestOf(request, () => undefined as never).body(BODY_BYTES_MAX),
     );
-    const command = `sql --write ${JSON.stringify(withoutStrings(sql))}`;
+    const command = `sql --write ${JSON.stringify(excerptOf(sql))}`;
     const write = () => runOnFile(launcher, file.path, sql, 'write');
     const { columns, rows, changes } = await logged(node, command, write, false);
     const cols = columns.map(name => ({ name }));

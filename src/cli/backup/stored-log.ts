@@ -1,10 +1,11 @@
 // `kontiki backup log` and `kontiki backup export`.
 
 import { systemClock } from '../../core/base/system-clock.ts';
+import { parseTime } from '../../core/base/time-text.ts';
 import { DateCheck } from '../../library/node/backups/dates.ts';
 import { type Range, rangesIn, statementsIn } from '../../library/node/backups/log/inspect.ts';
 import { StoredLog } from '../../library/node/backups/log/stored-log.ts';
-import { parseTime, targetName } from '../../library/node/backups/log/target.ts';
+import { targetName } from '../../library/node/backups/log/target.ts';
 import { NO_LIMIT_MS, TimeLimit } from '../../library/node/backups/time-limit.ts';
 import { exportDatabase } from '../../library/sqlite/import-export/export-database.ts';
 import { POINTER_TABLE } from '../../library/sqlite/import-export/page-tables.ts';

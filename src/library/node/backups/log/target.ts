@@ -1,6 +1,7 @@
 // The target of a restore or an export: CLUSTER@INDEX, CLUSTER@INDEX+TRANSACTIONS or CLUSTER@TIME.
 
 import { wrongValue } from '../../../../core/base/check-options.ts';
+import { parseTime } from '../../../../core/base/time-text.ts';
 import type { LogIndex } from '../../../../core/raft/types.ts';
 
 export interface Target {
@@ -13,9 +14,6 @@ export interface Target {
   readonly extra: number;
 }
 
-/** The zone is required, because the operator's and the nodes' may differ. */
-const TIME = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(:\d\d(\.\d{1,3})?)?(Z|[+-]\d\d:\d\d)$/;
-
 export function targetName(cluster: number, index: LogIndex, extra = 0): string {
   return `${cluster}@${index}${extra > 0 ? `+${extra}` : ''}`;
 }
@@ -24,13 +22,6 @@ export function targetText({ cluster, by, value, extra }: Target): string {
   return by === 'time'
     ? `${cluster}@${new Date(value).toISOString()}`
     : targetName(cluster, value, extra);
-}
-
-/** NaN for an invalid time. */
-export function parseTime(text: string): number {
-  const [, day = ''] = TIME.exec(text) ?? [];
-  // Date.parse() takes 30 February for a day in March.
-  return new Date(day).toJSON()?.startsWith(day) ? Date.parse(text) : Number.NaN;
 }
 
 export function parseTarget(text: string): Target | null {

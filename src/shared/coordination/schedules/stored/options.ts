@@ -4,6 +4,7 @@ import { checkNames, invalid, wrongValue } from '../../../../core/base/check-opt
 import { wallOf } from '../../../../core/base/clock.ts';
 import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
 import { jsonTextOf } from '../../../../core/base/json-codec.ts';
+import { parseTime } from '../../../../core/base/time-text.ts';
 import { utf8Of } from '../../../../core/base/utf8.ts';
 import { checkMilliseconds } from '../ambiguous-times.ts';
 import { UPSERT_RESULTS, type UpsertCommand } from '../commands.ts';
@@ -81,7 +82,6 @@ const STORED_OPTIONS = RUN_OPTIONS.filter(name => name !== 'onError') as (keyof 
 const TIMES = ['cron', 'everyMs', 'at'] as const;
 const OPTIONS = ['handler', 'data', ...TIMES, 'timeZone', 'missed', 'crashed', ...STORED_OPTIONS];
 /** Without an offset, the time would depend on the zone of the process. PostgreSQL writes a space and `+01`. */
-const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d(?::?\d\d)?)$/i;
 const AT_MAX = Date.UTC(10_000, 0);
 
 /** @param rest The function, or the options and the function. */
@@ -173,14 +173,7 @@ function definitionOf(given: UpsertOptions, environment: ScheduleEnvironment): D
 function timeOf(at: unknown): unknown {
   // A Date of another realm, as under Jest, is no instance of Date.
   if (Object.prototype.toString.call(at) === '[object Date]') return Number(at);
-  if (typeof at !== 'string') return at;
-  const [, day, time, offset] = ISO_TIME.exec(at) ?? [];
-  // Date.parse() takes February 30 for a day in March.
-  if (day === undefined || new Date(day).getUTCDate() !== Number(day.slice(8))) return null;
-  const zone = offset!
-    .toUpperCase()
-    .replace(/^([+-]\d\d):?(\d\d)?$/, (_, h, m = '00') => `${h}:${m}`);
-  return Date.parse(`${day}T${time}${zone}`);
+  return typeof at === 'string' ? parseTime(at) : at;
 }
 
 function encodeData(data: unknown): string {

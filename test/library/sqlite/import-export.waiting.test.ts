@@ -231,6 +231,10 @@ describe('the file to import', { timeout: 180_000 }, () => {
     [DUMP.slice(0, DUMP.indexOf(' -- é')), 'cut short'],
     [DUMP.replace('COMMIT;', 'ROLLBACK; -- due to errors'), 'ends with ROLLBACK'],
     [
+      'CREATE TABLE t (a);\nINSERT INTO t VALUES (1);\0\nINSERT INTO t VALUES (2);',
+      'has a NUL byte',
+    ],
+    [
       "CREATE TABLE t (a); INSERT INTO u VALUES ('secret');",
       "no such table: u, in `INSERT INTO u VALUES ('...');`",
     ],

@@ -19,6 +19,10 @@ export class DumpStatements {
 
   /** Like `sqlite3`, it reads CRLF as LF. But in a file whose statements end with LF, a CR is part of a value. */
   split(text: string): ReturnType<typeof splitStatements> {
+    if (text.includes('\0'))
+      throw new Error(
+        'the dump has a NUL byte, at which SQLite would stop reading a statement. Save it as UTF-8, or load it with sqlite3 and import the database file',
+      );
     const { statements, rest } = splitStatements(text.replace(SHELL_SETTING, ''));
     const [first] = statements;
     if (first !== undefined)

@@ -48,7 +48,7 @@ export const CHECKS: readonly Check[] = [
   },
   {
     orm: 'Sequelize',
-    title: "Sequelize's usual migrations, sync() and a password work",
+    title: "Sequelize's usual migrations and sync() work",
     prepare(project) {
       const migrations = [
         `await context.sequelize.query('INSERT INTO users (id) VALUES (1)');
@@ -70,7 +70,7 @@ export const CHECKS: readonly Check[] = [
       assert.equal((await column('SELECT name FROM SequelizeMeta')).length, 5);
       for (let start = 0; start < 3; start++) {
         const sync = source => {
-          const own = new Sequelize('blog', 'user', 'secret', { ...db.options, dialectModule: sqlite3Driver(source) });
+          const own = new Sequelize({ ...db.options, dialectModule: sqlite3Driver(source) });
           own.define('user', { email: DataTypes.TEXT }, { timestamps: false });
           return own.sync({ alter: true });
         };

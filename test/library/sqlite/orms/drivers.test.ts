@@ -132,13 +132,13 @@ describe('sqlite3Driver()', () => {
     expect(log.join()).toMatch(/COMMIT of sqlite3Driver\(\) has failed.*knexClient.*FOREIGN KEY/);
   });
 
-  test('sqlite3Driver() ignores a password, and warns once without showing it', async () => {
+  test('sqlite3Driver() stores nothing on a connection with a password, and does not show it', async () => {
     const { cluster, log } = await memoryCluster(1);
-    const { Database } = sqlite3Driver(cluster);
-    for (const db of [new Database('any'), new Database('any')])
-      await promisify(db.run.bind(db))("PRAGMA KEY='se;cret'");
-    expect(log.filter(line => line.includes('not encrypted'))).toHaveLength(1);
-    expect(log.join()).not.toContain('cret');
+    const db = new (sqlite3Driver(cluster).Database)('any');
+    db.run("PRAGMA KEY='se;cret'");
+    const error = await promisify(db.run.bind(db))('CREATE TABLE t (a)').catch(String);
+    expect(error).toContain('Remove the password');
+    expect(`${error} ${log.join()}`).not.toContain('cret');
   });
 
   test("knexClient() refuses anything but Knex's class for SQLite", async () => {

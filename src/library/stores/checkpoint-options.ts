@@ -94,7 +94,7 @@ export interface CheckpointSettings {
   /** postgresStore(pool), backupDirectory(path), or your own. */
   readonly store: CheckpointStore;
   /**
-   * Needed for the journal. While the store is down, no cluster starts and a single instance stops working, so that a failing store
+   * Needed for the journal. While the store is down, no cluster starts and calls wait, so that a failing store
    * causes no split brain. A peer connection that is reset, as by a service mesh, counts as refused. A store without a lease needs false. Default true.
    */
   readonly requireLease?: boolean;

@@ -346,9 +346,8 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'critical',
     impact: 'degraded',
     meaning:
-      'The leader cannot write the journal in the checkpoint store. A single instance then waits. Several continue, and lose their latest writes if they crash.',
-    advice:
-      'Check that the store is reachable and has room, and keep the instances running until then. Writing is retried automatically.',
+      'The leader cannot write the journal in the checkpoint store, so writes, locks and jobs wait.',
+    advice: 'Check that the store is reachable and has room. Writing is retried automatically.',
   },
   STORE_LOST_DATA: {
     only: 'library',

@@ -58,7 +58,6 @@ test.each([1, 3])(
   },
 );
 
-// A slow store must not count as down, because writes that it lacks are lost in a crash of all instances.
 test.each([600, 1300, 2400])('a quorum waits for a store whose appends take %i ms', async ms => {
   const service = new JournaledService();
   const nodes = await service.cluster(2);

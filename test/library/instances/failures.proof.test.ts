@@ -237,24 +237,20 @@ describe.runIf(hasPrograms)('with a store', OPTIONS, () => {
     test('the store is down while two replicas are connected', async () => {
       await using service = await Service.on(kind);
       const replicas = await service.running(2);
-      const { length } = service.events;
       await service.store.setDown(true);
       await pause(12_000);
-      await Promise.all(replicas.map(replica => replica.msUntil('locked', Date.now())));
       await service.store.setDown(false);
+      const from = Date.now();
+      const pauses = await Promise.all(replicas.map(replica => replica.msUntil('locked', from)));
       const isWell = async () => (await replicas[0].problems()).length === 0;
       await until('the store has caught up', isWell, WAIT_MS);
-      const events = service.events.slice(length);
-      const pauseMs = Math.max(...events.map(({ tookMs = 0 }) => tookMs));
-      service.print(`an outage: calls took at most ${pauseMs} ms`);
+      const pauseMs = Math.max(...pauses);
+      service.print(`an outage: calls worked ${pauseMs} ms after its end`);
       await Promise.all(replicas.map(replica => replica.end()));
       const next = await service.at(0);
       await next.msUntil('ready');
       expect(await service.lostWrites(next)).toEqual([]);
-      onQuietMachine(() => {
-        expect(events.filter(({ what }) => what === 'failed')).toEqual([]);
-        expect(pauseMs).toBeLessThanOrEqual(BOUND_MS.storeDown);
-      });
+      onQuietMachine(() => expect(pauseMs).toBeLessThanOrEqual(BOUND_MS.storeDown));
     });
   });
 

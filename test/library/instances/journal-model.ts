@@ -3,7 +3,7 @@
 // may fail before or after it takes effect, or arrive at any later time.
 //
 // The model assumes nothing of the lease but its compare-and-set: a candidate may take it at any moment. lease-model.ts
-// covers the permission to read. A quorum may continue through an outage; those writes may be lost, and no others.
+// covers the permission to read. A leader of release 0.12 may continue through an outage; those writes may be lost, and no others.
 
 import { EMPTY_HEAD, type RecordHeader } from '../../../src/library/instances/journal/record.ts';
 import {

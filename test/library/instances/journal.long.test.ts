@@ -314,31 +314,57 @@ describe('J3: checkpoints', () => {
   });
 });
 
-describe('J4: an outage of the store', () => {
-  const cases = FAULTS.flatMap(fault => [2, 3].map(count => [count, fault] as const));
+describe('an outage of the store', () => {
+  const cases = FAULTS.flatMap(fault => [1, 2, 3].map(count => [count, fault] as const));
 
-  test.each(cases)(
-    '%i instances pause for at most 3 s while it is %s, and then catch up',
-    async (count, fault) => {
+  test.each(cases)('%i instances wait while it is %s, and then continue', async (count, fault) => {
+    const service = new JournaledService();
+    const nodes = await service.cluster(count, { snapshotCount: 20, trailingEntries: 5 });
+    const lock = await service.done(nodes.at(-1)!.lock('a', { ttlMs: HOUR_MS }));
+    const calls: Promise<number>[] = [];
+    service.store.fault = fault;
+    for (let i = 0; i < 100; i++) {
+      calls.push(nodes[i % count]!.propose(1));
+      calls.at(-1)!.catch(() => {});
+      await service.clock.advance(200);
+    }
+    const results = await service.done(Promise.allSettled(calls));
+    expect(results.filter(({ status }) => status === 'fulfilled')).toEqual([]);
+    for (const node of nodes) {
+      expect(problemsOf(node)).toEqual(
+        expect.arrayContaining(['JOURNAL_FAILING', 'LEASE_EXPIRED']),
+      );
+      await expect(service.done(node.propose(1))).rejects.toThrow('checkpoint store');
+    }
+    service.store.fault = null;
+    await service.clock.advance(fault === 'hanging' ? 75_000 : 15_000);
+    expect([isHeld(lock), nodes[0].health().verdict]).toEqual([true, 'healthy']);
+    const sum = await service.done(nodes[0].propose(1));
+    await killAll(service, nodes);
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(sum);
+  });
+
+  test.each(cases.flatMap(one => [0, 6000].map(ms => [...one, ms] as const)))(
+    '%i instances stop within ten seconds when it is %s for %i ms, and lose nothing',
+    async (count, fault, downMs) => {
       const service = new JournaledService();
-      const nodes = await service.cluster(count, { snapshotCount: 20, trailingEntries: 5 });
-      const lock = await service.done(nodes[1].lock('a'));
-      const calls: Promise<number>[] = [];
-      const timed = (call: Promise<unknown>, from = service.clock.now()) =>
-        call.then(() => service.clock.now() - from);
-      service.store.fault = fault;
-      for (let i = 0; i < 100; i++) {
-        const node = nodes[i % count]!;
-        calls.push(timed(node.propose(1)), timed(node.read(() => {})));
-        await service.clock.advance(200);
+      const nodes = await service.cluster(count, { drainMs: 20_000 } as never);
+      for (const node of nodes) {
+        node.schedule(
+          'job',
+          '* * * * * *',
+          () => new Promise(end => service.clock.after(900, () => end(0))),
+        );
+        await service.done(node.lock(node.address));
       }
-      expect(Math.max(...(await service.done(Promise.all(calls))))).toBeLessThanOrEqual(3000);
-      expect(problemsOf(nodes[0])).toContain('JOURNAL_FAILING');
+      await service.clock.advance(3000);
+      await service.done(nodes[0].propose(1));
+      service.store.fault = fault;
+      nodes[0].propose(10).catch(() => {});
+      await service.clock.advance(downMs);
+      expect(await service.msFor(Promise.all(nodes.map(node => node.close())))).toBeLessThan(9000);
       service.store.fault = null;
-      await service.clock.advance(fault === 'hanging' ? 75_000 : 15_000);
-      expect([isHeld(lock), nodes[0].health().verdict]).toEqual([true, 'healthy']);
-      await killAll(service, nodes);
-      expect(await service.sumOn((await service.cluster(1))[0])).toBe(100);
+      expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
     },
   );
 
@@ -351,28 +377,31 @@ describe('J4: an outage of the store', () => {
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
   });
 
-  test('a leader that cannot reach the store hands over to a voter that can', async () => {
-    const service = new JournaledService();
-    const nodes = await service.cluster(3);
-    nodes[0].store.fault = 'down';
-    await service.done(nodes[0].propose(1));
-    await service.clock.advance(10_000);
-    expect(nodes[0].isLeader).toBe(false);
-    await service.done(nodes[0].propose(1));
-    await killAll(service, nodes);
-    expect(await service.sumOn((await service.cluster(1))[0])).toBe(2);
-  });
+  test.each(FAULTS)(
+    'a leader for which alone it is %s hands over to another voter',
+    async fault => {
+      const service = new JournaledService();
+      const nodes = await service.cluster(3);
+      nodes[0].store.fault = fault;
+      await service.done(nodes[0].propose(1));
+      expect(nodes[0].isLeader).toBe(false);
+      await service.done(nodes[0].propose(1));
+      await killAll(service, nodes);
+      expect(await service.sumOn((await service.cluster(1))[0])).toBe(2);
+    },
+  );
 
-  test('a quorum that was replaced while it continued gives up its locks, and saves its state aside', async () => {
+  test('a quorum that has lost the store grants no lock beside its successor', async () => {
     const service = new JournaledService();
     const nodes = await service.cluster(2);
-    const { cluster } = nodes[0];
     for (const node of nodes) node.store.fault = 'down';
-    const lock = await service.done(nodes[1].lock('a', { ttlMs: HOUR_MS }));
-    await service.cluster(1);
+    const [next] = await service.cluster(1);
+    await service.done(next.lock('a', { ttlMs: HOUR_MS }));
+    for (const node of nodes)
+      await expect(service.done(node.lock('a', { waitMs: 5000 }))).rejects.toThrow('store');
     for (const node of nodes) node.store.fault = null;
     await service.clock.advance(2000);
-    expect([isHeld(lock), service.store.aside[0]]).toEqual([false, cluster]);
+    expect([service.store.record.cluster, service.store.aside]).toEqual([next.cluster, []]);
   });
 });
 
@@ -575,6 +604,8 @@ describe('J7: silent instances', () => {
     service.network.isolate(nodes[0].id);
     await service.clock.advance(20_000);
     service.network.healAll();
+    await service.clock.advance(3000);
+    service.store.fault = null;
     await service.done(nodes[0].session().propose(1));
     expect(nodes[0].cluster).toBe(cluster);
   });

@@ -9,7 +9,7 @@
 // With a journal, every crash seems evident, so each takeover is as early as the rules allow. A step is then the time for
 // which an instance relies on a renewal, and journal-model.ts covers writes and locks.
 //
-// The model leaves out the stated risk (a quorum that continues without the store), clock drift, tokens, and the
+// The model leaves out `requireLease: false`, clock drift, tokens, and the
 // lowering of recorded TTLs. The simulator and lease.long.test.ts cover those.
 
 import { LeaseCore } from '../../../src/library/instances/lease/core.ts';

@@ -227,20 +227,23 @@ describe('rule 3: a failing store', () => {
     },
   );
 
-  test.each(FAULTS)('a quorum continues with an alarm while the store is %s', async fault => {
+  test.each(FAULTS)('a quorum waits with an alarm while the store is %s', async fault => {
     const service = new LeasedService();
     const nodes = await service.cluster(5, { voters: 3 });
     const [standby] = await service.group(1);
     await service.clock.advance(6000);
     service.store.fault = fault;
-    await expectWorking(service, nodes, 30_000);
+    await service.clock.advance(30_000);
+    for (const node of nodes)
+      await expect(service.done(node.propose(1))).rejects.toThrow('the store fails');
     expect(nodes[0].health()).toMatchObject({
-      isReady: true,
+      isLive: true,
       alarms: expect.arrayContaining([expect.stringContaining("can't renew")]),
     });
     await service.done(nodes[0].kill());
-    await service.done(nodes[1].lock('a', { ttlMs: 60_000 }));
+    await service.clock.advance(5000);
     service.store.fault = null;
+    await service.done(nodes[1].lock('a', { ttlMs: 60_000 }));
     await service.clock.advance(15_000);
     expect(nodes[1].health().alarms?.join() ?? '').not.toContain('lease');
     expect(standby.cluster).toBe(0);

@@ -501,7 +501,7 @@ test('a store that fails for a quorum', async () => {
   await observer.finds(nodes, 'healthy');
   service.store.fault = 'down';
   await service.done(nodes[0]!.propose(1));
-  await observer.finds(nodes, 'degraded CHECKPOINT_FAILING LEASE_FAILING');
+  await observer.finds(nodes, 'degraded CHECKPOINT_FAILING LEASE_EXPIRED LEASE_FAILING');
   service.store.fault = null;
   await observer.finds(nodes, 'healthy');
 });

@@ -75,10 +75,10 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
     [MODEL, 'with 2 of three'],
   ),
   bug(
-    'single-instance-ignores-outage',
-    'lease, rule 3: one instance counts as a quorum that may do without the store',
-    ['library/instances/lease/state', 'voters.length > 1 &&', ''],
-    [LEASE, 'stops while the store is down'],
+    'required-lease-ignores-outage',
+    'lease, rule 3: a cluster does without the store although the lease is required',
+    ['library/instances/lease/state', 'isRequired || state.role', 'state.role'],
+    ['src/library/instances/lease/core.test.ts', 'acknowledges nothing'],
   ),
   bug(
     'result-skips-the-lease',

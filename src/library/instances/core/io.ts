@@ -67,8 +67,8 @@ export interface Facts {
   readonly lockTtlMs?: number;
   /** A member whose state the leader must take, which it can give only as the leader. */
   readonly neededVoter?: NodeId | undefined;
-  /** Omitted unless the cluster writes a journal. `ahead`: this instance has committed entries that the store may lack. */
-  readonly journal?: 'current' | 'ahead' | 'unknown' | undefined;
+  /** Omitted unless the cluster writes a journal. `current`: this instance has found its cluster's records there. */
+  readonly journal?: 'current' | 'unknown' | undefined;
 }
 
 export interface Follower {

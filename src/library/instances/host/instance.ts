@@ -3,6 +3,7 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError, stoppedError } from '../../../core/base/errors.ts';
 import type { LockDelay } from '../../../core/base/lock-delay.ts';
+import { whenLasting } from '../../../core/base/when-lasting.ts';
 import { EMPTY_CONFIG } from '../../../core/members/address-book.ts';
 import { unreachable } from '../../../core/raft/assert.ts';
 import { NO_NODE, type NodeId } from '../../../core/raft/types.ts';
@@ -23,6 +24,7 @@ import { withClientAdvice } from '../clients/texts.ts';
 import { InstanceCore } from '../core/core.ts';
 import type { BootstrapPlan, Effect, Input, RestartReason } from '../core/io.ts';
 import { isReadable, pastIndex } from '../core/local-state.ts';
+import { STOPS_WITHOUT_STORE } from '../journal/texts.ts';
 import { membershipFacade } from '../peers/membership-facade.ts';
 import { PeerPort } from '../peers/peer-port.ts';
 import { Incarnation } from '../replica/incarnation.ts';
@@ -128,6 +130,10 @@ export class Instance implements InstanceReplica {
     return this.#store?.saveRunStart(due, isAtMostOnce) ?? null;
   }
 
+  isStoreDown(): boolean {
+    return this.#store?.isDown === true;
+  }
+
   keepState(...args: Parameters<InstanceReplica['keepState']>): Promise<void> {
     return keepState(
       { clock: this.#clock, record: this.#agreement.record, replica: this },
@@ -146,8 +152,16 @@ export class Instance implements InstanceReplica {
       void this.#finish(null, true);
     });
     this.#agreement.handOver(handOverMs / 2, () => this.#step({ kind: 'leave' }));
+    // The hand-over and the last checkpoint would wait for the store until the platform kills the process.
+    const giveUp = (): void => {
+      log('warn', STOPS_WITHOUT_STORE);
+      void this.kill();
+    };
+    const outage =
+      this.#store?.journal && whenLasting(this.#clock, () => this.isStoreDown(), giveUp);
     await this.driver.closed;
     deadline.cancel();
+    outage?.cancel();
   }
 
   /** A replica that stops does not notify its peers, and its log is in memory, so the others see a crash. */

@@ -15,12 +15,11 @@ export const JOURNAL_UNREADABLE = `the last cluster has left writes in the store
 export const STORE_LOST_DATA =
   'the checkpoint store has lost data that this cluster had saved, as when its tables are dropped or its database is restored. The running cluster has the whole state, and saves it again. Find the cause: with no instance running, that state would have been lost';
 
+export const STOPS_WITHOUT_STORE =
+  'this instance stops without a hand-over, because the checkpoint store is down. The journal has all acknowledged writes.';
+
 export function blockedText(problem: string | null): string {
   return `writes, locks and jobs wait for the journal in the checkpoint store: ${problem ?? 'the store has not answered yet'}`;
-}
-
-export function aheadText(problem: string | null): string {
-  return `the cluster continues without the journal in the checkpoint store, so its latest writes are lost if it crashes: ${problem ?? 'the store has not answered yet'}`;
 }
 
 export function damagedText({ sequence }: RecordHeader): string {

@@ -72,25 +72,25 @@ test('the first failures after a pause do not show that the store is down', () =
   after(0, FAILED);
   after(60_000, FAILED);
   after(1000, FAILED);
-  expect(view.mayAcknowledge).toBe(false);
+  expect(view.storeProblem).toBeNull();
   after(1000, FAILED);
-  expect(view.mayAcknowledge).toBe(true);
+  expect(view.storeProblem).toBe('no');
 });
 
-test.each([
-  [HELD, true],
-  [CHALLENGED, false],
-])('a read-only store counts as down unless it shows a challenge (%#)', (record, continues) => {
-  const { after, view } = setUp(LEADER);
-  for (let i = 0; i < 5; i++) after(1000, loaded(1, record), FAILED);
-  expect(view.mayAcknowledge).toBe(continues);
-});
+test.each([HELD, CHALLENGED])(
+  'a quorum acknowledges nothing while the store is read-only (%#)',
+  record => {
+    const { after, view } = setUp(LEADER);
+    for (let i = 0; i < 5; i++) after(1000, loaded(1, record), FAILED);
+    expect([view.storeProblem, view.mayAcknowledge]).toEqual(['no', false]);
+  },
+);
 
 test('an outage lasts until a renewal has worked', () => {
   const { after, view } = setUp(LEADER);
   for (let i = 0; i < 3; i++) after(1000, FAILED);
   after(1000, loaded(1, HELD), FAILED);
-  expect(view.mayAcknowledge).toBe(true);
+  expect(view.storeProblem).toBe('no');
 });
 
 test('a record with a missing or wrong field is damaged', () => {

@@ -191,10 +191,9 @@ export class LeaseCore {
     state.call = null;
     state.nextCallAt = time.monotonic + this.#pollMs;
     // An outage lasts until a save works, or the store shows a rival.
-    const isChallenged = this.#settings.isRequired && record.challenges.length > 0;
     const showsChange = state.failure?.isOfSave !== true || revision !== before?.revision;
     const renews = isOwn && (role.kind !== 'member' || role.mayRenew);
-    if (showsChange && (!renews || isChallenged)) this.#storeWorks();
+    if (showsChange && !renews) this.#storeWorks();
     this.#see(revision, record);
     if (!isOwn) {
       const isAnswered = before !== null && clearsChallenge(before.record, record);
@@ -281,7 +280,7 @@ export class LeaseCore {
 
   #failed(problem: string): void {
     const state = this.#state;
-    const { role, time, seen, failure, tenure } = state;
+    const { time, seen, failure, tenure } = state;
     const { id, durationMs, pollMs, gapMs, isRequired } = this.#settings;
     const { sentAt, record } = state.call!;
     const isOfSave = record !== null;
@@ -294,17 +293,10 @@ export class LeaseCore {
     const since = wasPaused ? time.elapsed : (failure?.since ?? sentAt.elapsed);
     state.failedAt = time.elapsed;
     state.failure = { since, last: time.elapsed, isOfSave, problem };
-    // A store that still shows a rival is not down, even if it takes no writes from here.
-    const showsRival =
-      seen !== null &&
-      (owns(state, this.#settings, seen.record)
-        ? isOfSave && seen.record.challenges.length > 0
-        : isOfSave || seen.record.cluster === clusterOf(role));
-    if (isRequired && showsRival) delete tenure.downUntil[id];
-    else if (time.elapsed - since >= this.#settings.downMs) {
-      tenure.downUntil[id] = sentAt.elapsed + durationMs;
-      tenure.wasDown = true;
-    }
+    if (time.elapsed - since < this.#settings.downMs) return;
+    tenure.wasDown = true;
+    // Voters of release 0.12 would continue on this report even though the lease is required.
+    if (!isRequired) tenure.downUntil[id] = sentAt.elapsed + durationMs;
   }
 
   #storeWorks(): void {

@@ -44,7 +44,7 @@ export function nextRecord(
     case 'observer': {
       if (isOwn) return { ...record, state: 'free', challenges: [] };
       // The wait for a takeover then passes while the instances agree on a proposer. A quorum that is only late gets no
-      // challenge yet, because that would stop it from continuing without the store.
+      // challenge yet, because that would stop release 0.12 from continuing without the store.
       const isLate = record.holders?.length === 1 && seen.last - seen.since >= settings.askMs;
       const isSuspect = role.isCrashEvident || isLate;
       return isSuspect && isHeldBriefly(record) ? withChallenge(record, 0) : null;
@@ -142,7 +142,7 @@ function briefTakeoverMs(
   return waitMs + MARGIN * durationMs * rankOf(record, position);
 }
 
-/** A quorum may have continued through an outage of the store. It needs time to notice its end, and may hold locks. */
+/** A quorum of release 0.12 may have continued through an outage of the store. It needs time to notice its end, and may hold locks. */
 function mayHaveContinued(
   { time, failedAt }: LeaseState,
   { holders = [], durationMs }: LeaseRecord,
@@ -157,7 +157,7 @@ function started(record: LeaseRecord, { start }: Candidate): LeaseRecord {
   return { ...heldBy(record, cluster, firstIndex), lockTtlMs: 0, grantTtlMs: 0, journal, holders };
 }
 
-/** Only the leader knows whether the journal is complete. An instance that writes none relies on a renewal for longer. */
+/** Only the leader knows whether the journal is complete, and one of release 0.12 goes on without it. An instance that writes none relies on a renewal for longer. */
 function withHolders(
   state: LeaseState,
   settings: LeaseSettings,

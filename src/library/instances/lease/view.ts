@@ -116,7 +116,12 @@ export class LeaseView {
     return this.#state.tenure.renewedAt;
   }
 
-  /** Whether the cluster may have continued without the store since its last renewal. */
+  /** On the elapsed clock: until when the newest known renewal can be relied on. */
+  get freshUntil(): number {
+    return this.#state.tenure.freshUntil;
+  }
+
+  /** Whether a leader of release 0.12 may have continued without the store since the last renewal. */
   get mayHaveContinued(): boolean {
     const { role, tenure } = this.#state;
     return tenure.wasDown && role.kind === 'member' && role.voters.length > 1;

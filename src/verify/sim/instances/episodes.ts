@@ -119,7 +119,7 @@ async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
   // Let the writes so far reach every voter and the checkpoint, so that either must preserve them.
   // A slow save from before may delay the next one.
   // A journal needs no such time.
-  if (!checkpoints?.journal || checkpoints.wasFaulty(4 * LEASE_MS))
+  if (!checkpoints?.journal)
     await platform.pass(2000 + (checkpoints ? CHECKPOINT_MS.timeoutMs + CHECKPOINT_MS.everyMs : 0));
   const { pods, voters } = platform;
   const dead = chance.chance(0.3) ? pods : chance.shuffle(voters).slice(0, majority(voters.length));

@@ -3,7 +3,6 @@
 import { type Clock, pause } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Logger } from '../../../core/base/log.ts';
-import { majority } from '../../../core/raft/quorum.ts';
 import type { TransportRequest } from '../../../core/replica/kinds.ts';
 import type { Answer, GuardedTransport } from '../../../core/transport/transport.ts';
 import type { InstanceOptions } from '../../../library/instances/base/options.ts';
@@ -268,7 +267,7 @@ export class Pod {
       session.propose(operation).then(
         () => {
           recordAnswer(this.#parts, node);
-          watch.wrote(operation, mustBeStored(this.#parts, node));
+          watch.wrote(operation, hasJournal(this.#parts));
         },
         error => watch.applied.failed(operation, error),
       );
@@ -280,7 +279,7 @@ export class Pod {
     const { watch } = this.#parts;
     const isLong = watch.readsOften && this.#chance.chance(0.5);
     const lock = await node.lock('turn', { ttlMs: isLong ? LONG_TTL_MS : TTL_MS });
-    recordAnswer(this.#parts, node, isLong);
+    recordAnswer(this.#parts, node);
     watch.granted(this.id, lock);
     await pause(this.#clock, isLong ? LONG_TTL_MS : this.#chance.logUniform(10, 3000));
     await lock.release();
@@ -293,13 +292,13 @@ export class Pod {
     // A write that no member has received does not show that the cluster is unavailable.
     watch.operationsOutside += Number(node.cluster === 0);
     node.propose(operation).then(
-      () => watch.wrote(operation, mustBeStored(this.#parts, node)),
+      () => watch.wrote(operation, hasJournal(this.#parts)),
       error => watch.applied.failed(operation, error),
     );
     // A guest stays one.
     if (node.instances.some(({ id, isGuest }) => id === this.id && isGuest)) return;
     const check = watch.beginRead(this.id);
-    node.read(({ all }) => check(all, mustBeStored(this.#parts, node))).catch(() => {});
+    node.read(({ all }) => check(all)).catch(() => {});
   }
 
   async #keepReading(node: KontikiNode<Writes>): Promise<void> {
@@ -316,25 +315,14 @@ export class Pod {
   }
 }
 
-/** Whether the journal must have what this node acknowledges now. Only a quorum may continue without the store. */
-function mustBeStored({ checkpoints }: PodParts, { instances }: KontikiNode<Writes>): boolean {
-  if (!checkpoints?.journal) return false;
-  return instances.length === 1 || !checkpoints.wasFaulty(2 * CHECKPOINT_MS.timeoutMs + LEASE_MS);
+function hasJournal({ checkpoints }: PodParts): boolean {
+  return checkpoints?.journal != null;
 }
 
-/** The stated risk: a quorum that is cut off from the store misses a takeover, and can't record a longer TTL. */
 export function recordAnswer(
-  { checkpoints, lease, watch }: PodParts,
-  { id: node, cluster, instances }: KontikiNode<Writes>,
-  isLongLock = false,
+  { lease, watch }: PodParts,
+  { id: node, cluster }: KontikiNode<Writes>,
 ): void {
   // A standby is in no cluster, and the leader has checked the lease for it.
-  if (checkpoints === null || lease === null || cluster === 0) return;
-  const voters = instances.filter(({ votes }) => votes);
-  const failing = voters.filter(({ id }) => checkpoints.hasFailedFor(id, LEASE_MS));
-  const isCutOff = voters.length > 1 && failing.length >= majority(voters.length);
-  const isHolder = checkpoints.lease.state === 'running' && checkpoints.lease.cluster === cluster;
-  if (watch.expectedFailure === 'takeover' && isCutOff && (isLongLock || !isHolder))
-    watch.expectedFailure = 'split';
-  watch.answered(node, cluster);
+  if (lease !== null && cluster !== 0) watch.answered(node, cluster);
 }

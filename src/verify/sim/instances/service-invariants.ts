@@ -12,7 +12,7 @@ export const DUE_EVERY_MS = 4000;
 export class ServiceInvariants {
   /**
    * `loss`: the cluster may begin again. `takeover`: the old one may also still have a leader, but must not act.
-   * `split`: there may be two, for one of the reasons in docs/reference/guarantees.md.
+   * `split`: there may be two, which needs a service without a store or with `requireLease: false`.
    */
   expectedFailure: 'loss' | 'takeover' | 'split' | null = 'loss';
   /** The next cluster starts from the checkpoint of a graceful stop, so it is another one but has lost nothing. */
@@ -105,11 +105,10 @@ export class ServiceInvariants {
     this.#holders.delete(node);
   }
 
-  /** The returned function checks the result of the read, which `isCertain` unless a quorum may have served it without the store. */
-  beginRead(node: NodeId): (state: readonly number[], isCertain: boolean) => void {
+  /** The returned function checks the result of the read. */
+  beginRead(node: NodeId): (state: readonly number[]) => void {
     const { length } = this.#stored;
-    return (state, isCertain) => {
-      if (!isCertain) return;
+    return state => {
       const missing = this.#stored.slice(0, length).filter(operation => !state.includes(operation));
       this.#judge.check(
         'A-24',

@@ -1,7 +1,6 @@
 // A simulated checkpoint store. A call may take effect although it fails, and even after its process has died or given
 // up on it.
 
-import { onAbort } from '../../../core/base/abort.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import {
   decodeLease,
@@ -60,8 +59,6 @@ export class SimCheckpoints {
   readonly unreachableBy = new Set<NodeId>();
   lease: LeaseRecord = NO_LEASE;
   #storedLease: StoredLease | null = null;
-  readonly #failedAt = new Map<NodeId, number>();
-  #healedAt = Number.NEGATIVE_INFINITY;
   readonly #world: World;
   readonly #chance: Prng;
 
@@ -73,13 +70,6 @@ export class SimCheckpoints {
     this.#chance = chance;
   }
 
-  /** Whether some instance may have had trouble with the store in the last `ms`. */
-  wasFaulty(ms: number): boolean {
-    return (
-      this.fault !== null || this.unreachableBy.size > 0 || this.#world.nowMs - this.#healedAt < ms
-    );
-  }
-
   /** As when its tables are dropped. */
   empty(): void {
     this.newest = null;
@@ -89,15 +79,9 @@ export class SimCheckpoints {
   }
 
   heal(): void {
-    if (this.wasFaulty(0)) this.#healedAt = this.#world.nowMs;
     this.fault = null;
     this.latencyMs = 0;
     this.unreachableBy.clear();
-  }
-
-  /** Whether a lease call of the instance has failed or timed out in the last `ms`. */
-  hasFailedFor(id: NodeId, ms: number): boolean {
-    return this.#world.nowMs - (this.#failedAt.get(id) ?? Number.NEGATIVE_INFINITY) <= ms;
   }
 
   /** The store as one process sees it. */
@@ -135,20 +119,14 @@ export class SimCheckpoints {
   }
 
   #leaseFor(process: Process): Pick<CheckpointStore, 'loadLease' | 'saveLease'> {
-    const failed = () => void this.#failedAt.set(process.node, this.#world.nowMs);
-    const call = <T>(blockedBy: CheckpointFault, signal: AbortSignal, operate: () => T) => {
-      const result =
-        this.fault === blockedBy
-          ? Promise.reject(new Error(`the store is ${blockedBy}`))
-          : this.#later(process, operate);
-      onAbort(signal, failed);
-      result.catch(failed);
-      return result;
-    };
+    const call = <T>(blockedBy: CheckpointFault, operate: () => T) =>
+      this.fault === blockedBy
+        ? Promise.reject(new Error(`the store is ${blockedBy}`))
+        : this.#later(process, operate);
     return {
-      loadLease: ({ signal }) => call('unreadable', signal, () => this.#storedLease),
-      saveLease: (lease, { signal }) =>
-        call('unwritable', signal, () => {
+      loadLease: () => call('unreadable', () => this.#storedLease),
+      saveLease: lease =>
+        call('unwritable', () => {
           if (lease.revision !== (this.#storedLease?.revision ?? 0) + 1) return false;
           this.#storedLease = lease;
           this.lease = decodeLease(lease.value) as LeaseRecord;

@@ -46,10 +46,11 @@ async function fail(platform: Platform, chance: Prng): Promise<Outcome> {
     'forbidden',
   ] as const);
   checkpoints!.fault = fault;
-  await platform.pass(chance.pick([500, 3000, 15_000]));
+  const downMs = chance.pick([500, 3000, 15_000]);
+  await platform.pass(downMs);
   checkpoints!.heal();
-  const outcome = { what: `the store was ${fault}`, boundMs, pods };
-  return pods.length > 1 ? { ...outcome, ...HARMLESS } : { ...outcome, fromMs: world.nowMs };
+  const outcome = { what: `the store was ${fault}`, boundMs, pods, fromMs: world.nowMs };
+  return pods.length > 1 && downMs === 500 ? { ...outcome, ...HARMLESS } : outcome;
 }
 
 async function forbid(platform: Platform): Promise<Outcome> {

@@ -107,7 +107,7 @@ export type ErrorCode =
   | 'INVALID_STATE'
   /** `apply()` threw. The error is a `RefusedError` with the message that was thrown. */
   | 'REFUSED'
-  /** The idempotency key belongs to a different command. Use a new key for each request. */
+  /** The idempotency key belongs to a different command. Use a new key for each request. With the outcome `unknown`, the result of its first call is no longer kept. */
   | 'KEY_REUSED'
   /** The command's index is in `skipCommands`, so no node applies it. */
   | 'COMMAND_SKIPPED'

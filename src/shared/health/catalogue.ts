@@ -473,7 +473,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning:
       'The table of idempotency keys is full, and has dropped keys early within the last hour. A later retry is applied again.',
     advice:
-      'Use keys only for commands that need them, and return smaller results. Or keep the keys in your own state.',
+      'Finish any upgrade of Kontiki. Use keys only for commands that need them, or keep the keys in your own state.',
   },
   MIGRATION_PENDING: {
     only: 'library',

@@ -15,6 +15,7 @@ import { createConsole } from '../../../src/library/frameworks/console.ts';
 import type { BackupSettings } from '../../../src/library/node/backups/options.ts';
 import { SharedStates } from '../../../src/library/node/machine/dev-checks.ts';
 import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
+import { SpentKeys } from '../../../src/library/node/tables/spent-keys.ts';
 import {
   database,
   libsqlClient,
@@ -397,6 +398,8 @@ test("the mistakes of a state machine's program", async () => {
   await observer.finds(await crash({ commandVersion: 1 }, 2, 3), 'degraded MACHINE_STALLED');
   await observer.finds(await crash({ commandVersion: 2, result: 1 }, 2, 3), 'healthy');
   await propose('link');
+  // As if four million fingerprints were kept already.
+  vi.spyOn(SpentKeys.prototype, 'add').mockImplementation((_, at, forgotten) => forgotten(at, 1));
   for (const key of ['a', 'b']) await propose('large', key);
   await observer.finds(await nodes(), 'degraded KEYS_FORGOTTEN STATE_UNSAVABLE');
   expect(cluster.node(1).metrics().keysForgotten).toBe(1);

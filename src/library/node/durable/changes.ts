@@ -6,6 +6,7 @@
 //     3 index term data        an internal command, as in the log
 //     4 time                   advances the clock of the idempotency keys
 //     5 key checksum reply     adds an idempotency key
+//     6 key checksum reply     the same, and the keys that it displaces leave their fingerprints
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import type { Entry } from '../../../core/raft/types.ts';
@@ -17,6 +18,7 @@ const DELETE_NAME = 2;
 const INTERNAL = 3;
 const ADVANCE = 4;
 const INSERT_KEY = 5;
+const INSERT_KEEPING_SPENT = 6;
 
 export type InternalEntry = Pick<Entry, 'index' | 'term' | 'data'>;
 
@@ -46,8 +48,8 @@ export class ChangeEncoder implements ChangeSink {
     this.#writer.varint(time);
   }
 
-  inserted(key: string, checksum: number, reply: Uint8Array): void {
-    this.#writer.u8(INSERT_KEY);
+  inserted(key: string, checksum: number, reply: Uint8Array, keepsSpent: boolean): void {
+    this.#writer.u8(keepsSpent ? INSERT_KEEPING_SPENT : INSERT_KEY);
     this.#writer.bytes(jsonCodec.encode(key));
     this.#writer.u32(checksum);
     this.#writer.bytes(reply);
@@ -71,7 +73,8 @@ export function decodeChanges(bytes: Uint8Array, sink: ChangeSink): void {
     else if (tag === INTERNAL)
       sink.applied({ index: reader.varint(), term: reader.varint(), data: reader.bytes() });
     else if (tag === ADVANCE) sink.advanced(reader.varint());
-    else if (tag === INSERT_KEY) sink.inserted(text(), reader.u32(), reader.bytes());
+    else if (tag === INSERT_KEY || tag === INSERT_KEEPING_SPENT)
+      sink.inserted(text(), reader.u32(), reader.bytes(), tag === INSERT_KEEPING_SPENT);
     else throw new WireError(`unknown change ${tag}`);
   }
 }

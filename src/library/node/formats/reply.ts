@@ -30,6 +30,7 @@ const COORDINATION_RESULT = 6;
 const REPEATED = 7;
 const KEY_REUSED = 8;
 const TYPE_NOT_SHARED = 9;
+const KEY_SPENT = 10;
 const COORDINATION_PREFIX = String.fromCharCode(COORDINATION_RESULT);
 const ZERO = '0'.charCodeAt(0);
 const EXACT_DIGITS_MAX = 15;
@@ -107,6 +108,7 @@ export const SKIPPED_REPLY = Uint8Array.of(SKIPPED);
 export const ANNOUNCEMENT_REPLY = Uint8Array.of(ANNOUNCEMENT);
 
 export const KEY_REUSED_REPLY = Uint8Array.of(KEY_REUSED);
+export const KEY_SPENT_REPLY = Uint8Array.of(KEY_SPENT);
 
 export function repeatedReply(first: Uint8Array): Uint8Array {
   return tagged(REPEATED, first);
@@ -173,6 +175,8 @@ export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
       throw notSharedError(jsonCodec.decode(content) as [string, NodeId[]]);
     case KEY_REUSED:
       throw keyReusedError();
+    case KEY_SPENT:
+      throw keySpentError();
     default:
       throw skippedError();
   }
@@ -287,6 +291,12 @@ function resultLost(why: string): KontikiError {
 function lockLost(name: string): KontikiError {
   const text = `the command is fenced by the lock ${show(name)}, which its proposer no longer holds.`;
   return new KontikiError('LOCK_LOST', 'not-applied', text);
+}
+
+export function keySpentError(): KontikiError {
+  const text =
+    'the idempotency key was already used, and the result of that call is no longer kept. This call has changed nothing. Read the state to learn the outcome of the first one.';
+  return new KontikiError('KEY_REUSED', 'unknown', text);
 }
 
 export function keyReusedError(): KontikiError {

@@ -9,8 +9,8 @@ export interface Stamp {
   /** 32 bits. */
   readonly seed: number;
   /**
-   * 96 more bits. A command that has them gets its random numbers from SHA-256, and a command of an objectMachine() then
-   * changes nothing if it throws.
+   * 96 more bits. A command that has them gets its random numbers from SHA-256, a command of an objectMachine() then
+   * changes nothing if it throws, and a key that it displaces leaves its fingerprint.
    */
   readonly extraSeed?: readonly [number, number, number];
 }

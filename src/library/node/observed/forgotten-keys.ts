@@ -20,15 +20,15 @@ export class ForgottenKeys {
     this.#warn = warn;
   }
 
-  evicted(ageMs: number): void {
+  evicted(ageMs: number, count: number): void {
     if (ageMs >= PROMISED_MS) return;
-    this.count += 1;
+    this.count += count;
     this.#ageMs = ageMs;
     this.#forgottenAt = this.#clock.now();
     if (this.#hasWarned || ageMs >= HOUR_MS) return;
     this.#hasWarned = true;
     this.#warn(
-      `the table of idempotency keys is full, and forgets keys after ${Math.round(ageMs / 1000)} s. A later retry is applied again. Use keys only for commands that need them, and return smaller results.`,
+      `the table of idempotency keys is full, and forgets keys after ${Math.round(ageMs / 1000)} s. A later retry is applied again. Use keys only for commands that need them, or keep them in your own state.`,
     );
   }
 

@@ -48,7 +48,8 @@ test('a proposer whose clock is years ahead does not shorten that day', () => {
 test('the oldest keys make room beyond 100,000 keys or 32 MiB', () => {
   const table = tableWith();
   const ages: number[] = [];
-  for (let i = 0; i < 250_000; i++) table.add(`${i}`, COMMAND, REPLY, age => ages.push(age));
+  for (let i = 0; i < 250_000; i++)
+    table.add(`${i}`, COMMAND, REPLY, { onEvicted: age => ages.push(age) });
   expect(ages).toHaveLength(150_000);
   expect([table.find('149999', COMMAND), table.find('150000', COMMAND)]).toEqual([null, REPLY]);
   for (const key of ['a', 'b', 'c']) table.add(key, COMMAND, new Uint8Array(12 * 1024 * 1024));
@@ -70,4 +71,28 @@ test('a snapshot has the keys and their ages as of its start', async () => {
   expect([restored.find('7', COMMAND), restored.find('later', COMMAND)]).toEqual([REPLY, null]);
   pass(restored, START, 26 * HOUR);
   expect(restored.find('7', COMMAND)).toBeNull();
+});
+
+test('a key that is displaced stays known for a day, also in a snapshot, and is free afterwards', async () => {
+  const table = tableWith();
+  const evicted: number[] = [];
+  const how = { keepsSpent: true, onEvicted: (ageMs: number) => void evicted.push(ageMs) };
+  for (let i = 0; i < 180_000; i++) table.add(`${i}`, COMMAND, REPLY, how);
+  const restored = await KeyTable.decode(await encodeLines(table.lines()!, pace), pace);
+  for (const one of [table, restored]) {
+    const found = () => ['0', '65535', '79999', '80000', 'new'].map(key => one.find(key, COMMAND));
+    pass(one, START, 24 * HOUR);
+    expect(found()).toEqual(['spent', 'spent', 'spent', REPLY, null]);
+    pass(one, START + 24 * HOUR, 2 * HOUR);
+    expect(found()).toEqual([null, null, null, null, null]);
+  }
+  expect(evicted).toEqual([]);
+});
+
+test('the fingerprint of a key has these bytes', () => {
+  const table = tableWith('a');
+  table.add('b', COMMAND, new Uint8Array(2 ** 25), { keepsSpent: true });
+  expect([...table.lines()!].at(-1)).toMatchInlineSnapshot(
+    `"{"from":3600000,"until":3600000,"prints":{"$bytes":"rI2DQruyNi0="},"isOpen":true}"`,
+  );
 });

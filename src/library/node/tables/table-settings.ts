@@ -13,6 +13,6 @@ export interface TableSettings {
   readonly log: NonNullable<DriverEvents['log']>;
   readonly onCompared?: (index: LogIndex, command: ComparisonCommand) => void;
   /** Called with the age of an idempotency key that is dropped for room. */
-  readonly onKeyEvicted?: (ageMs: number) => void;
+  readonly onKeyEvicted?: (ageMs: number, count: number) => void;
   readonly divergenceCheck?: ResultRecorder;
 }

@@ -154,6 +154,18 @@ test('there is no console without --ui, and it is read-only without --ui-actions
   expect((await overHttp1(url, { host: 'localhost' })).status).toBe(421);
 });
 
+test('a * in --host-whitelist opens the console to no further name', async () => {
+  await using server = await LocalServer.start();
+  await server.kill();
+  await server.start(['--ui', '--host-whitelist=*,etcd.example']);
+  const statusAt = async (host: string, path = '/ui') =>
+    (await overHttp1(`${server.url}${path}`, { host })).status;
+  expect(await statusAt('other.example')).toBe(421);
+  expect(await statusAt('other.example', '/version')).toBe(200);
+  expect(await statusAt('etcd.example')).toBe(200);
+  expect(await statusAt('localhost')).toBe(200);
+});
+
 describe('with authentication', () => {
   const directory = temporaryDirectory();
   const auditFile = join(directory, 'audit.log');

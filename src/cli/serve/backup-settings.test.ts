@@ -16,6 +16,7 @@ test('a directory alone gives a day of hourly backups', () => {
 test.each([
   ['--backup-keep=0', 'less than 1'],
   ['--backup-schedule=500ms', 'at least 1s'],
+  ['--backup-schedule=24', 'needs a unit'],
   ['--backup-schedule=daily', '--backup-schedule'],
   ['--backup-schedule=61 * * * *', 'not a cron expression'],
   ['--backup-schedule=0 0 30 2 *', 'matches no time'],

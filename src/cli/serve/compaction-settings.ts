@@ -2,7 +2,7 @@
 
 import { CONFIG_DEFAULTS, type Retention } from '../../etcd/server/config/config.ts';
 import { usageError } from '../terminal/report.ts';
-import { durationOf, type GivenValue, integerOf } from './go-flags.ts';
+import { durationOf, durationWithUnitOf, type GivenValue, integerOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';
 
 const ZERO = /^(0+[a-z]*)?$/;
@@ -14,7 +14,7 @@ export function progressInterval(value: GivenValue): number {
   return ZERO.test(value.text) ? CONFIG_DEFAULTS.watchProgressNotifyIntervalMs : durationOf(value);
 }
 
-/** Parses the auto-compaction flags. As in etcd, a bare number means hours, or revisions in revision mode. */
+/** Parses the auto-compaction flags. As in etcd, a whole number means hours, or revisions in revision mode. */
 export function retention(given: Given): Retention | null {
   const mode = given.get('auto-compaction-mode');
   const isCounted = mode?.text === 'revision';
@@ -31,5 +31,5 @@ export function retention(given: Given): Retention | null {
   if (isCounted) return { kind: 'revisions', count: integerOf(value) };
   const isPlain = /^\d+$/.test(value.text);
   const time = { ...value, text: isPlain ? `${value.text}h` : value.text };
-  return { kind: 'time', ms: durationOf(time, RETENTION_HOURS_MAX) };
+  return { kind: 'time', ms: durationWithUnitOf(time, RETENTION_HOURS_MAX) };
 }

@@ -23,7 +23,18 @@ const OWN_FLAGS = `
   backup-command backup-command-timeout backup-dir backup-keep backup-schedule backup-time-zone peer-secret-file
   recover-from refuse-empty-cluster ui ui-actions`;
 
-export const FLAGS_WITH_ETCD_VARIABLE: ReadonlySet<string> = new Set([
-  ...`${ETCD_FLAGS} ${OWN_FLAGS}`.trim().split(/\s+/),
+const namesIn = (list: string): string[] => list.trim().split(/\s+/);
+
+const KNOWN_TO_ETCD: ReadonlySet<string> = new Set([
+  ...namesIn(ETCD_FLAGS),
   ...[OLD_NAMES, IGNORED_FLAGS, REFUSED_FLAGS].flatMap(table => Object.keys(table)),
+]);
+
+export function isFlagOfEtcd(name: string): boolean {
+  return KNOWN_TO_ETCD.has(name);
+}
+
+export const FLAGS_WITH_ETCD_VARIABLE: ReadonlySet<string> = new Set([
+  ...KNOWN_TO_ETCD,
+  ...namesIn(OWN_FLAGS),
 ]);

@@ -114,6 +114,13 @@ export function durationOf({ text, source }: GivenValue, hoursMax?: number): num
   }
 }
 
+/** As durationOf(), for a setting whose bare number could be meant as hours or days. */
+export function durationWithUnitOf(value: GivenValue, hoursMax?: number): number {
+  const { text, source } = value;
+  if (!/^[\d.]+$/.test(text)) return durationOf(value, hoursMax);
+  throw usageError(`${source}: ${text} needs a unit, as in ${text}h, ${text}m or ${text}s.`);
+}
+
 export function listOf({ text }: GivenValue): readonly string[] {
   return splitList(text);
 }

@@ -81,22 +81,22 @@ describe('sources', () => {
     ]);
   });
 
-  test('members without protection are served, as etcd does, with a warning unless somebody takes the risk', () => {
-    const open = ['--name=a', '--listen-peer-urls=http://10.0.0.1:2380'];
-    for (const args of [open, [...open, '--allow-insecure-peers=false']]) {
-      const { config, warnings } = settings(args);
-      expect(config.listenPeerUrls).toEqual(['http://10.0.0.1:2380']);
-      expect(warnings).toEqual([
-        expect.stringMatching(/--peer-auto-tls.*--peer-secret-file.*--allow-insecure-peers/),
-      ]);
+  test('an open peer port beyond loopback is refused unless somebody takes the risk', () => {
+    const open = ['--name=a', '--listen-peer-urls=http://127.0.0.1:2380,http://10.0.0.1:2380'];
+    for (const flag of ['--allow-insecure-peers=false', '--root-password-file=p']) {
+      expect(refusal([...open, flag]).headline).toMatch(
+        /10\.0\.0\.1:2380.*--peer-secret-file.*--allow-insecure-peers/,
+      );
     }
+    const declared = ['--auto-members', '--initial-cluster=a=http://10.0.0.1:2380'];
+    expect(refusal([...open, ...declared]).headline).toContain('--allow-insecure-peers');
     expect(settings(open, { ETCD_ALLOW_INSECURE_PEERS: 'true' }).warnings).toEqual([]);
     for (const host of ['127.0.0.1', '127.1.2.3', 'localhost', '[::1]']) {
       expect(settings([`--listen-peer-urls=http://${host}:2380`]).warnings).toEqual([]);
     }
   });
 
-  test('the command of a release that knew no protection starts a member', () => {
+  test('the command of a release that knew no protection needs only --allow-insecure-peers', () => {
     const own = 'http://10.0.0.1';
     const others = 'b=http://10.0.0.2:2380,c=http://10.0.0.3:2380';
     const { config } = settings([
@@ -104,6 +104,7 @@ describe('sources', () => {
       ...['--listen-client-urls', `${own}:2379`, '--advertise-client-urls', `${own}:2379`],
       ...['--listen-peer-urls', `${own}:2380`, '--initial-advertise-peer-urls', `${own}:2380`],
       ...['--initial-cluster', `a=${own}:2380,${others}`],
+      '--allow-insecure-peers',
     ]);
     expect(config.memberProof).toEqual({});
   });

@@ -14,7 +14,7 @@ export const USED_FLAGS: readonly UsedFlag[] = [
   {
     name: 'config-file',
     placeholder: 'FILE',
-    brief: 'YAML config file; replaces flags and environment variables',
+    brief: 'YAML config file; replaces the flags of etcd and their variables',
   },
   { name: 'name', placeholder: 'NAME', brief: 'Name of this member [default]' },
   { name: 'data-dir', placeholder: 'DIR', brief: 'Data directory [NAME.etcd]' },
@@ -191,7 +191,7 @@ export const USED_FLAGS: readonly UsedFlag[] = [
   {
     name: 'allow-insecure-peers',
     placeholder: '',
-    brief: 'Do not warn about unauthenticated peer URLs [false]',
+    brief: 'Allow unauthenticated peer URLs beyond loopback [false]',
   },
   {
     name: 'auth-token',

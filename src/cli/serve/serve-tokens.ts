@@ -19,6 +19,7 @@ const CURVES: Readonly<Record<string, string>> = {
   ES512: 'secp521r1',
 };
 const RSA_BITS_MIN = 2048;
+const JWT_OPTION = /^(sign-method|priv-key|pub-key|ttl)=/;
 
 export function tokenConfig(given: Given): TokenConfig {
   const kind = given.get('auth-token');
@@ -34,6 +35,8 @@ function jwtConfig(value: GivenValue): TokenConfig | null {
   if (kind === 'simple') return null;
   if (kind !== 'jwt')
     throw usageError(`${value.source}: ${JSON.stringify(kind)} is neither simple nor jwt.`);
+  if (!pairs.every(pair => JWT_OPTION.test(pair)))
+    throw usageError(`${value.source}: jwt takes only sign-method=, priv-key=, pub-key= and ttl=.`);
   const options = new Map(pairs.map(pair => pair.split(/=(.*)/) as [string, string]));
   const ttlMs = durationOf({ ...value, text: options.get('ttl') ?? '5m' });
   try {

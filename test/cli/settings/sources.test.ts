@@ -1,11 +1,13 @@
 // Settings in the spellings that files, variables and older manifests have.
 
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { readConfigFile } from '../../../src/cli/serve/config-file.ts';
+import { isFlagOfEtcd } from '../../../src/cli/serve/etcd-variables.ts';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
+import { USED_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 
 const directory = temporaryDirectory();
@@ -38,7 +40,24 @@ test('what a file leaves without effect is told, and the protection of members s
   ]);
 });
 
+test('flags and variables that etcd lacks count beside a file', () => {
+  writeFileSync(file, 'name: a');
+  const flags = ['--config-file', file, '--backup-dir=/b', '--backup-keep=3', '--audit-log=/a'];
+  expect(serveSettings(flags, { KONTIKI_REFUSE_EMPTY_CLUSTER: 'true' })).toMatchObject({
+    config: { refuseEmptyCluster: true, backup: { dir: '/b', keep: 3 }, audit: { path: '/a' } },
+    warnings: [],
+  });
+});
+
+test("no flag is taken for etcd's that etcd lacks", () => {
+  const ofEtcd = readFileSync(join(import.meta.dirname, 'etcd-flags.txt'), 'utf8').split(/\s/);
+  const misjudged = USED_FLAGS.filter(({ name }) => isFlagOfEtcd(name) !== ofEtcd.includes(name));
+  expect(misjudged).toEqual([]);
+});
+
 test.each([
+  ['auto-compaction-retention: 0.5', '0.5 needs a unit'],
+  ['auth-token: jwt,sign-method=HS256,tll=1m', 'jwt takes only'],
   ['name: [a\nb: c', 'at line 2'],
   ['ETCD_NAME=a', 'no lines of the form'],
   ['name: {a: b}', 'must be a value'],

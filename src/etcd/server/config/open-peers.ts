@@ -1,20 +1,16 @@
-// Warns about unauthenticated peer ports. Without credentials, members trust any peer that speaks their protocol, so
-// anyone who can reach the port can change all data.
+// Refuses unauthenticated peer ports. Without credentials, members trust any peer that speaks their protocol, so
+// anyone who can reach the port can read and change all data, whatever users and roles the cluster has.
 
 import { isLoopback } from '../../../core/replica/peer-options.ts';
-import { parseUrl, type ServerConfig } from './config.ts';
+import { ConfigError, parseUrl, type ServerConfig } from './config.ts';
 
-/** Returns no warning if peers are authenticated, all peer URLs are loopback, or --allow-insecure-peers is set. */
-export function openPeersWarnings(config: ServerConfig): string[] {
-  const { listenPeerUrls, memberProof, allowInsecurePeers } = config;
-  if (config.peerAutoTls !== null) return [];
-  if (allowInsecurePeers || memberProof.tls !== undefined || memberProof.secret !== undefined) {
-    return [];
-  }
-  if (listenPeerUrls.every(url => isLoopback(parseUrl('listen-peer-urls', url).host))) return [];
-  return [
-    'peer connections are not authenticated: anyone who reaches --listen-peer-urls can change and destroy all data. Give all ' +
-      'members --peer-auto-tls, the same --peer-secret-file, or certificates (--peer-cert-file); or pass --allow-insecure-peers ' +
-      'if nobody else can reach the port',
-  ];
+/** Throws a ConfigError unless peers are authenticated, all peer URLs are loopback, or --allow-insecure-peers is set. */
+export function refuseOpenPeers(config: ServerConfig): void {
+  const { listenPeerUrls, memberProof, peerAutoTls, allowInsecurePeers } = config;
+  if (allowInsecurePeers || memberProof.tls || memberProof.secret || peerAutoTls) return;
+  const open = listenPeerUrls.find(url => !isLoopback(parseUrl('listen-peer-urls', url).host));
+  if (open === undefined) return;
+  throw new ConfigError(
+    `--listen-peer-urls: anyone who reaches ${open} could read and change all data, without a password. Give all members the same --peer-secret-file, or certificates (--peer-cert-file); a running cluster must be stopped for that. If only the members can reach the port, pass --allow-insecure-peers`,
+  );
 }

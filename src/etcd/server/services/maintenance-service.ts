@@ -21,7 +21,6 @@ import {
 import type { UnaryCall } from '../../grpc/calls.ts';
 import type { HashResult } from '../../kv/mvcc/hash.ts';
 import { alarmName } from '../access/alarm-table.ts';
-import { openPeersWarnings } from '../config/open-peers.ts';
 import { API_VERSION, STORAGE_VERSION } from '../config/version.ts';
 import { LEADER_LACKS_STATE } from '../member/leader-lacks-state.ts';
 import type { Member } from '../member/member.ts';
@@ -60,11 +59,8 @@ export class MaintenanceService {
       storageVersion: STORAGE_VERSION,
       dbSizeQuota: config.quotaBackendBytes,
       downgradeInfo: { enabled: false, targetVersion: '' },
-      notices: [
-        ...openPeersWarnings(config),
-        // A member without a leader may not have learnt the cluster's formats yet.
-        ...(raft.leader === 0 ? [] : upgradeNotices(membership.upgrade)),
-      ],
+      // A member without a leader may not have learnt the cluster's formats yet.
+      notices: raft.leader === 0 ? [] : upgradeNotices(membership.upgrade),
       problems: this.#problems(),
     };
     replies.send(

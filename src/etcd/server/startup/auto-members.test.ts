@@ -14,7 +14,6 @@ const OPEN = { listenPeerUrls: ['http://0.0.0.0:2380'] };
 const MANY = Array.from({ length: 25 }, (_, i) => `m${i}=http://m${i}:2380`).join(',');
 
 test.each<[RegExp, Partial<ServerConfig>]>([
-  [/would add any node/, OPEN],
   [/--peer-auto-tls/, { peerAutoTls: {} }],
   [/needs --initial-cluster/, { initialCluster: '' }],
   [/does not declare this member.*kubectl scale/, { name: 'c' }],

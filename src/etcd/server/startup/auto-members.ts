@@ -8,7 +8,6 @@ import {
   peerAddress,
   type ServerConfig,
 } from '../config/config.ts';
-import { openPeersWarnings } from '../config/open-peers.ts';
 
 /** Throws a ConfigError. Unlike other members with data, this one depends on its --initial-cluster at every start. */
 export function checkAutoMembers(config: ServerConfig): void {
@@ -46,11 +45,6 @@ function checkNewcomersAreAuthenticated(config: ServerConfig): void {
         'Use --peer-secret-file or --peer-cert-file',
     );
   }
-  if (openPeersWarnings(config).length === 0) return;
-  throw new ConfigError(
-    '--auto-members would add any node that reaches --listen-peer-urls. Give all members the same --peer-secret-file, ' +
-      'or certificates (--peer-cert-file); or pass --allow-insecure-peers if nobody else can reach the port',
-  );
 }
 
 /** The peer addresses in --initial-cluster; undefined without --auto-members. */

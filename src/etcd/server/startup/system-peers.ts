@@ -16,7 +16,7 @@ export const systemPeers: PeerHost = {
 function open(config: ServerConfig, logger: Logger): PeerCredentials {
   const keys = config.peerAutoTls && new PeerKeys(memberDir(config.dataDir));
   const [listen, ...alsoListen] = config.listenPeerUrls.map(peerAddress) as [string, ...string[]];
-  // The server logs its own warning about unauthenticated peers, in openPeersWarnings().
+  // The server makes its own check for unauthenticated peers, in refuseOpenPeers().
   const options = { listen, allowInsecurePeers: true, ...config.memberProof };
   return {
     key: keys?.fingerprint,

@@ -9,7 +9,7 @@ import { freePorts } from '../support/process-ports.ts';
 import { serverCommand } from '../support/process-program.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
-import { restoreArguments } from '../support/snapshots.ts';
+import { KEEP_REVISION, restoreArguments } from '../support/snapshots.ts';
 import { Sample } from '../support/stored/samples.ts';
 import { addStrayKey } from '../support/stray-key.ts';
 import { type Finished, runHere, succeeds } from './program.ts';
@@ -50,7 +50,11 @@ test('members that were restored separately, and then a lost disk under another 
   for (const [number, member] of cluster.members.entries()) {
     rmSync(member.dataDir, { recursive: true, force: true });
     await succeeds(
-      runHere([...restoreArguments(file, cluster, number).slice(0, -1), 'another-token']),
+      runHere([
+        ...restoreArguments(file, cluster, number).slice(0, -1),
+        'another-token',
+        KEEP_REVISION,
+      ]),
     );
     member.spawn();
   }
@@ -75,7 +79,7 @@ test('a backup without a quorum, and the replacement of a dead member', async ()
     on(cluster, 'snapshot', 'save', join(cluster.directory, 'backup.db'), ...flags);
   await Promise.all([cluster.kill(0), cluster.kill(1)]);
   expect(await save('--timeout=1s')).toMatchObject({
-    code: 0,
+    code: 2,
     stderr: expect.stringContaining('may be old'),
   });
   await cluster.restart(1);

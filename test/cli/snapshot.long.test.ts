@@ -19,6 +19,7 @@ import { withSnapshot } from '../../src/etcd/server/backup/snapshot-file.ts';
 import { writeSnapshot } from '../../src/etcd/server/backup/write-snapshot.ts';
 import { apply, bytes, compact, EVERYTHING, put, remove } from '../support/kv-commands.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { KEEP_REVISION } from '../support/snapshots.ts';
 import { runHere } from './program.ts';
 
 let directory: string;
@@ -141,7 +142,7 @@ test('a restore overwrites no member, and no server starts on an unfinished one'
   mkdirSync(join(dataDir, 'restoring'), { recursive: true });
   expect(() => serveSettings(['--data-dir', dataDir], {})).toThrow('has not finished');
   removeDirectory(join(dataDir, 'restoring'));
-  expect((await restore()).stdout).toMatch(/revision +21\n/);
+  expect((await restore(KEEP_REVISION)).stdout).toMatch(/revision +21\n/);
   expect(await restore()).toMatchObject({
     code: 64,
     stderr: expect.stringContaining('holds the data of a member'),
@@ -149,6 +150,7 @@ test('a restore overwrites no member, and no server starts on an unfinished one'
 });
 
 test.each([
+  [[], '--bump-revision 0'],
   [['--bump-revision=5'], 'go together'],
   [['--mark-compacted'], 'go together'],
   [['--bump-revision=900000000000000', '--mark-compacted'], 'too few revisions'],
@@ -163,6 +165,8 @@ test.each([
 test('permissions are dropped only when the operator says so', async () => {
   const auth = () => [[{ key: bytes('authEnabled'), value: Uint8Array.of(1) }]];
   writeFileSync(file, joined(writeBolt({ key: () => [], auth })));
-  expect((await restore('--skip-hash-check')).stderr).toContain('--drop-permissions');
-  expect((await restore('--skip-hash-check', '--drop-permissions')).code).toBe(0);
+  expect((await restore(KEEP_REVISION, '--skip-hash-check')).stderr).toContain(
+    '--drop-permissions',
+  );
+  expect((await restore(KEEP_REVISION, '--skip-hash-check', '--drop-permissions')).code).toBe(0);
 });

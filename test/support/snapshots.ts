@@ -34,6 +34,9 @@ async function churn(client: EtcdClient, deleted: string): Promise<number> {
   return (await client.put('greeting', 'hello')).header!.revision;
 }
 
+/** For a restore of a snapshot after which nothing was written. */
+export const KEEP_REVISION = '--bump-revision=0';
+
 /** For kontiki, etcdutl and etcdctl alike. */
 export function restoreArguments(file: string, { members }: ProcessCluster, number = 0): string[] {
   const { name, dataDir, peerUrl } = members[number]!;

@@ -50,7 +50,7 @@ function settingsOf(flags: RestoreFlags): RestoreSettings {
     );
   }
   const cluster = clusterOf(flags);
-  return { ...flags, cluster, bumpRevision, dataDir: flags.dataDir || `${cluster.self.name}.etcd` };
+  return { ...flags, cluster, dataDir: flags.dataDir || `${cluster.self.name}.etcd` };
 }
 
 function clusterOf(flags: RestoreFlags): InitialCluster {

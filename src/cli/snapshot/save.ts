@@ -1,5 +1,5 @@
 // `kontiki snapshot save`. The download is renamed into place only after it is synced and verified, so a failure never
-// overwrites the previous backup.
+// overwrites the previous backup. Neither does a snapshot that may be old.
 
 import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
@@ -12,11 +12,14 @@ import {
 } from '../../etcd/server/backup/snapshot-file.ts';
 import { renameDurably } from '../../etcd/server/files/durable-files.ts';
 import type { CliContext } from '../terminal/context.ts';
-import { usageError } from '../terminal/report.ts';
+import { ExitCode } from '../terminal/exit-codes.ts';
+import { CliError, usageError } from '../terminal/report.ts';
 import { type ClientFlags, request, runClientCommand, type Session } from '../terminal/session.ts';
 import { formatBytes } from '../terminal/values.ts';
 import { chooseMember } from './choose-member.ts';
 import { runSnapshotTask } from './snapshot-task.ts';
+
+const LAG_RETRIES = 2;
 
 interface Download {
   readonly session: Session;
@@ -43,21 +46,41 @@ async function saveAs(file: string, download: Download): Promise<SnapshotSummary
   const { endpoint, currentRevision } = await chooseMember(session, signal);
   const part = `${file}.${randomUUID().slice(0, 8)}.part`;
   try {
-    await request(session, { kind: 'read' }, () => receive(part, endpoint, download));
-    const summary = await withSnapshot(systemHost, part, saved =>
-      saved.check({ skipHashCheck: false }, download.pause),
-    );
-    renameDurably(systemHost, part, file);
-    // Behind a load balancer, the snapshot may come from another member than the confirmation.
-    if (currentRevision === null || summary.revision < currentRevision) {
-      session.warn(
-        `Warning: this backup may be old. No majority has confirmed that revision ${summary.revision} is current: the member may be cut off. Check \`kontiki status${session.endpointsFlag}\`, and save again with all members in --endpoints when the cluster has a leader.`,
-      );
-    }
-    return summary;
+    let summary = await fetchChecked(part, endpoint, download);
+    // Behind a load balancer, the snapshot may come from a member that lags behind the one that confirmed.
+    for (let i = 0; i < LAG_RETRIES && summary.revision < (currentRevision ?? 0); i++)
+      summary = await fetchChecked(part, endpoint, download);
+    const isCurrent = currentRevision !== null && summary.revision >= currentRevision;
+    const target = isCurrent ? file : `${file}.unconfirmed`;
+    renameDurably(systemHost, part, target);
+    if (isCurrent) return summary;
+    throw new CliError({
+      headline: `${file} was not saved: no majority has confirmed that revision ${summary.revision} is current. The member's data, which may be old, is in ${target}.`,
+      details: [
+        [
+          'next',
+          [
+            `kontiki status${session.endpointsFlag}     shows whether the cluster has a leader`,
+            'save again when it has one, with all members in --endpoints',
+          ],
+        ],
+      ],
+      exitCode: ExitCode.UNAVAILABLE,
+    });
   } finally {
     await rm(part, { force: true });
   }
+}
+
+async function fetchChecked(
+  path: string,
+  endpoint: string | undefined,
+  download: Download,
+): Promise<SnapshotSummary> {
+  await request(download.session, { kind: 'read' }, () => receive(path, endpoint, download));
+  return withSnapshot(systemHost, path, saved =>
+    saved.check({ skipHashCheck: false }, download.pause),
+  );
 }
 
 async function receive(

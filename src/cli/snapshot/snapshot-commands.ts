@@ -51,7 +51,11 @@ const restore = buildCommand<RestoreFlags, [string], CliContext>({
         'TOKEN',
         'Cluster token; use a new one for each restore [etcd-cluster]',
       ),
-      bumpRevision: option(parseCount, 'N', 'Move the revision ahead by this much'),
+      bumpRevision: option(
+        parseCount,
+        'N',
+        'Move the revision ahead by this much; 0 keeps revision and history [by the clock]',
+      ),
       markCompacted: flag(
         'With --bump-revision: compact all history, so that watchers resynchronize',
       ),

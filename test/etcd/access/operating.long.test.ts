@@ -47,6 +47,7 @@ async function moved(from: ProcessCluster, to: 'etcd' | 'kontiki'): Promise<Proc
     `--initial-cluster=${name}=${peerUrl}`,
     `--initial-advertise-peer-urls=${peerUrl}`,
   ];
+  if (to === 'kontiki') place.push('--bump-revision=0');
   run([...(to === 'etcd' ? [ETCDUTL] : KONTIKI), 'snapshot', 'restore', file, ...place]);
   await next.restart(0);
   return next;

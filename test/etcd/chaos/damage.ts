@@ -9,7 +9,7 @@ import { runHere } from '../../cli/program.ts';
 import type { MemberProcess } from '../../support/process-member.ts';
 import { pause, until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { restoreArguments } from '../../support/snapshots.ts';
+import { KEEP_REVISION, restoreArguments } from '../../support/snapshots.ts';
 
 export const FILES = ['log', 'snapshot', 'database', 'identity'] as const;
 export const FAULTS = ['bit flip', 'truncation', 'deletion'] as const;
@@ -274,7 +274,9 @@ async function saveBackup(cluster: ProcessCluster): Promise<{ file: string; revi
 async function restore(cluster: ProcessCluster, file: string): Promise<void> {
   for (const [number, { dataDir }] of cluster.members.entries()) {
     rmSync(dataDir, { recursive: true });
-    expect((await runHere(restoreArguments(file, cluster, number))).code).toBe(0);
+    expect((await runHere([...restoreArguments(file, cluster, number), KEEP_REVISION])).code).toBe(
+      0,
+    );
   }
   for (const member of cluster.members) member.spawn();
 }

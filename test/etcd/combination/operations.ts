@@ -89,7 +89,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     ];
     for (const { name, dataDir, peerUrl } of cluster.members) {
       const own = ['--name', name, '--data-dir', dataDir, '--initial-advertise-peer-urls', peerUrl];
-      await cluster.run('snapshot', 'restore', file, ...own, ...all);
+      await cluster.run('snapshot', 'restore', file, ...own, ...all, '--bump-revision=0');
     }
     await Promise.all(cluster.members.map(member => cluster.start(member)));
     await expectVoters(cluster);

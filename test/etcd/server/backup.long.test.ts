@@ -13,7 +13,7 @@ import { Etcdctl, hasEtcdctl } from '../../support/process-etcdctl.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { serverCommand } from '../../support/process-program.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { fillStore, restoreArguments } from '../../support/snapshots.ts';
+import { fillStore, KEEP_REVISION, restoreArguments } from '../../support/snapshots.ts';
 import { storeDigest } from '../../support/store-digest.ts';
 
 vi.setConfig({ testTimeout: 90_000, hookTimeout: 90_000 });
@@ -54,7 +54,7 @@ test.runIf(hasTools)(
     const expected = await storeDigest(first.endpoints[0]!, at);
     expect(expected).toMatchObject({ isCompacted: true, leases: { length: 2 } });
     await using ours = await ProcessCluster.create({ size: 1 });
-    await kontiki(...restoreArguments(await saved(first), ours));
+    await kontiki(...restoreArguments(await saved(first), ours), KEEP_REVISION);
     await ours.restart(0);
     expect(await storeDigest(ours.endpoints[0]!, at)).toEqual(expected);
 
@@ -92,13 +92,39 @@ test('restored members are a cluster ahead of the old revision, and send their d
   // A backup is needed most when the majority is gone.
   await Promise.all([cluster.kill(1), cluster.kill(2)]);
   await vi.waitFor(async () => expect((await cluster.status(0)).leader).toBe(0n), 30_000);
-  expect((await kontiki('snapshot', 'status', await saved(cluster))).revision).toBe(revision + 1);
+  const backup = readFileSync(file);
+  const save = ['snapshot', 'save', file, '--endpoints', cluster.endpoints[0]!];
+  expect(await runHere(save)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(`${file}.unconfirmed`),
+  });
+  expect(readFileSync(file).equals(backup)).toBe(true);
+  expect((await kontiki('snapshot', 'status', `${file}.unconfirmed`)).revision).toBe(revision + 1);
+});
+
+test('each restore of one file moves past the last, and several members are given one number', async () => {
+  const file = await saved(source);
+  await using cluster = await ProcessCluster.create();
+  const alone = async (name: string) =>
+    (await kontiki('snapshot', 'restore', file, '--data-dir', join(cluster.directory, name)))
+      .revision;
+  const [first, second] = [await alone('first'), await alone('second')];
+  expect(first).toBeGreaterThan(1e9);
+  expect(second).toBeGreaterThan(first);
+
+  const { code, stderr } = await runHere(restoreArguments(file, cluster));
+  expect(code).toBe(64);
+  const flags = /--bump-revision \d+ --mark-compacted/.exec(stderr)![0].split(' ');
+  const a = await kontiki(...restoreArguments(file, cluster, 0), ...flags);
+  const b = await kontiki(...restoreArguments(file, cluster, 1), ...flags);
+  expect(a.revision).toBeGreaterThan(second);
+  expect(b.revision).toBe(a.revision);
 });
 
 test('members of different content refuse each other, and an empty one gives no backup', async () => {
   const file = await saved(source);
   await using cluster = await ProcessCluster.create();
-  await kontiki(...restoreArguments(file, cluster, 0));
+  await kontiki(...restoreArguments(file, cluster, 0), KEEP_REVISION);
   await kontiki(...restoreArguments(file, cluster, 1), ...BUMP);
   for (const number of [0, 1, 2]) cluster.spawn(number);
   await cluster.member(0).waitForOutput('belongs to cluster');
@@ -136,7 +162,7 @@ test.runIf(hasTools)('the commands of backup.md and from-etcd.md work', async ()
   writeFileSync(join(cwd, 'kontiki'), `#!/bin/sh\nexec '${node}' '${main}' "$@"\n`, {
     mode: 0o755,
   });
-  const env = { PATH: `${cwd}:${process.env['PATH']}` };
+  const env = { BUMP: '1000', PATH: `${cwd}:${process.env['PATH']}` };
   const cleanUp = `trap 'for job in $(jobs -p); do kill $job; done' EXIT\n`;
   const { stdout } = await promisify(execFile)('bash', ['-ec', cleanUp + script], { cwd, env });
   expect(stdout).toContain('hello');

@@ -13,7 +13,7 @@ import { EtcdClient } from '../../../src/etcd/client/index.ts';
 import { newestEtcd } from '../../support/newest-etcd.ts';
 import { serverCommand } from '../../support/process-program.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { fillStore, restoreArguments } from '../../support/snapshots.ts';
+import { fillStore, KEEP_REVISION, restoreArguments } from '../../support/snapshots.ts';
 import { storeDigest } from '../../support/store-digest.ts';
 
 const MEGABYTES_MAX = 300;
@@ -76,7 +76,7 @@ async function roundTrip(): Promise<void> {
   await measured('save from etcd', ['snapshot', 'save', into, '--endpoints', ...first.endpoints]);
   await first.killAll();
 
-  await measured('restore into Kontiki', restoreArguments(into, ours));
+  await measured('restore into Kontiki', [...restoreArguments(into, ours), KEEP_REVISION]);
   await ours.restart(0, START_MS_MAX);
   await measured(
     'save from Kontiki',

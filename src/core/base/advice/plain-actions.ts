@@ -81,7 +81,7 @@ const BACKUPS = {
   restoreAtStart:
     'move the data directories of all members away, and start them with --backup-dir and without --auto-restore=false',
   restoreTogether:
-    'stop all members, move their data directories aside, and run `kontiki snapshot restore` for each with its --name, and the same --initial-cluster and --initial-cluster-token',
+    'stop all members, move their data directories aside, and run `kontiki snapshot restore` for each with its --name, and the same --initial-cluster, --initial-cluster-token and --bump-revision',
   unsetRestoreFrom: 'remove that setting',
   mountBackups: 'mount it, or create it if this is a new cluster',
   makeBackupsWritable: 'make the location writable; the record is retried',

@@ -11,7 +11,6 @@ import { describeBackups, readBackupDirectory } from '../../../core/replica/back
 import { lineageRecordsIn } from '../../../core/replica/lineage-records.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
-import { REVISION_MAX } from '../../kv/mvcc/record.ts';
 import { clusterName, innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
 import { importingDir, RESTORED_AT } from '../files/data-dir.ts';
@@ -19,15 +18,12 @@ import { backupFileName, isBackup, parseBackupName } from './backup-dir.ts';
 import { SnapshotError } from './bolt-format.ts';
 import type { DataHost } from './host.ts';
 import { importSnapshot } from './restore.ts';
+import { restoredRevision } from './restored-revision.ts';
 import type { LineageResult } from './scheduled/verify.ts';
 import { type Pause, type SnapshotFile, withSnapshot } from './snapshot-file.ts';
 
 const PROGRESS_MS = 5000;
 const CHECKED = { skipHashCheck: false };
-const REVISION_EPOCH = Date.UTC(2025, 0, 1);
-const REVISIONS_PER_MS = 100;
-/** The number of revisions to skip if the data is ahead of the clock. etcd's documentation recommends the same for a restore. */
-export const REVISION_BUMP = 1_000_000_000;
 
 export interface LocationParts {
   readonly backupDir: string;
@@ -52,17 +48,6 @@ export function backupDirLocation(host: DataHost, parts: LocationParts): BackupL
       return { index: RESTORED_AT.index, content };
     },
   };
-}
-
-/**
- * The revision of a restored or recovered cluster. It follows the clock, so it exceeds the revisions of lost writes, and
- * also those of a cluster that was made from the same data before, up to an average of 100,000 writes a second.
- */
-export function restoredRevision(inBackup: number, wall: number): number {
-  const byClock = Math.min((wall - REVISION_EPOCH) * REVISIONS_PER_MS, REVISION_MAX / 2);
-  const revision = byClock > inBackup ? byClock : inBackup + REVISION_BUMP;
-  if (revision <= REVISION_MAX / 2) return revision;
-  throw new Error(`the backup's revision ${inBackup} leaves too few revisions for later writes`);
 }
 
 async function* imageOf(

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { REVISION_MAX } from '../../kv/mvcc/record.ts';
-import { restoredRevision } from './location.ts';
+import { restoredRevision } from './restored-revision.ts';
 
 const NOW = Date.UTC(2026, 0, 1);
 

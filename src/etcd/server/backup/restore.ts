@@ -22,6 +22,7 @@ import { memberDir, RESTORED_AT, restoringDir, unfinishedRestore } from '../file
 import { makeDirectory, renameDurably } from '../files/durable-files.ts';
 import { claimLog, placeLog, walDirOf } from '../files/wal-dir.ts';
 import type { DataHost } from './host.ts';
+import { restoredRevision } from './restored-revision.ts';
 import type { Pause, SnapshotFile, SnapshotSummary } from './snapshot-file.ts';
 
 const SWEEP_RECORDS = 64;
@@ -32,8 +33,8 @@ export interface RestoreSettings {
   readonly dataDir: string;
   readonly walDir?: string;
   readonly cluster: InitialCluster;
-  /** If positive, the revision advances by this much and all history is compacted. */
-  readonly bumpRevision: number;
+  /** If positive, the revision advances by this much and all history is compacted. Undefined lets the clock decide. */
+  readonly bumpRevision?: number;
   readonly skipHashCheck: boolean;
   readonly dropPermissions: boolean;
 }
@@ -60,8 +61,9 @@ export async function restoreSnapshot(
   const { dataDir, cluster, dropPermissions } = settings;
   checkUnused(host, dataDir);
   const found = await file.check(settings, pause);
-  const summary = restoredSummary(found, settings);
   const source = file.lineage() ?? undefined;
+  const bump = settings.bumpRevision ?? bumpByClock(host, found, cluster, source === undefined);
+  const summary = restoredSummary(found, bump, dropPermissions);
   const predecessors =
     source &&
     boundedPredecessors([
@@ -99,10 +101,31 @@ function checkUnused(host: DataHost, dataDir: string): void {
   );
 }
 
-function restoredSummary(found: SnapshotSummary, settings: RestoreSettings): SnapshotSummary {
-  const summary = { ...found, hasPermissions: found.hasPermissions && !settings.dropPermissions };
-  if (settings.bumpRevision === 0) return summary;
-  const revision = summary.revision + settings.bumpRevision;
+/**
+ * Only a clock tells one restore of a file from the next. Members that are restored separately would read different
+ * times, so the operator passes one reading to all. A file of etcd may be a migration, which should keep its history.
+ */
+function bumpByClock(
+  host: DataHost,
+  { revision }: SnapshotSummary,
+  { members }: InitialCluster,
+  isOfEtcd: boolean,
+): number {
+  const bump = restoredRevision(revision, host.clock.wall()) - revision;
+  if (members.length === 1 && !isOfEtcd) return bump;
+  throw new ConfigError(
+    `The revision must move ahead, or fencing tokens would repeat. Add \`--bump-revision ${bump} --mark-compacted\`, with this same number for every member. Only if nothing was written after the snapshot, as in a migration from etcd, add \`--bump-revision 0\` instead, which keeps the history`,
+  );
+}
+
+function restoredSummary(
+  found: SnapshotSummary,
+  bump: number,
+  dropPermissions: boolean,
+): SnapshotSummary {
+  const summary = { ...found, hasPermissions: found.hasPermissions && !dropPermissions };
+  if (bump === 0) return summary;
+  const revision = summary.revision + bump;
   if (revision <= REVISION_MAX / 2) return { ...summary, revision, compactRevision: revision };
   throw new ConfigError(`--bump-revision: ${revision} leaves too few revisions for later writes`);
 }

@@ -22,7 +22,7 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import type { DatabaseHost } from '../../kv/lmdb/host.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { readImage } from '../../kv/mvcc/snapshot-stream.ts';
-import { restoredRevision } from '../backup/location.ts';
+import { restoredRevision } from '../backup/restored-revision.ts';
 import { renameDurably } from '../files/durable-files.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';

@@ -2,8 +2,8 @@
 
 import { adviceIn } from '../../../../core/base/advice/advice.ts';
 import { join } from '../../../../core/base/path.ts';
-import { REVISION_BUMP } from '../../../../etcd/server/backup/location.ts';
 import { restoreSnapshot } from '../../../../etcd/server/backup/restore.ts';
+import { REVISION_BUMP } from '../../../../etcd/server/backup/restored-revision.ts';
 import { withSnapshot } from '../../../../etcd/server/backup/snapshot-file.ts';
 import { initialCluster } from '../../../../etcd/server/config/config.ts';
 import type { Pod } from '../platform/pod.ts';

@@ -180,7 +180,7 @@ function moveSql(from: Place, to: Place, service: string, tables: readonly strin
     `IF to_regnamespace('${target}') IS NULL THEN CREATE SCHEMA ${target}; END IF;`,
     `FOR t IN SELECT oid::regclass AS source, relname, CASE relpersistence WHEN 'u' THEN 'UNLOGGED' END AS kind FROM pg_class WHERE oid IN (SELECT to_regclass(unnest(ARRAY[${sources.join(', ')}]))) LOOP`,
     `EXECUTE format('${move}', t.source, t.relname, ${quoted(service)}, t.kind);`,
-    `END LOOP; DELETE FROM ${nameIn(from, LEASES)} WHERE service = ${quoted(service)} || chr(10) || 'schema'; END $move$;`,
+    `END LOOP; DELETE FROM ${nameIn(from, LEASES)} WHERE split_part(service, chr(10), 1) = ${quoted(service)}; END $move$;`,
   ].join(' ');
 }
 

@@ -28,6 +28,7 @@ import {
   type TableAccess,
 } from './system-postgres-journal.ts';
 import { MESSAGE_TABLES, messageMethods } from './system-postgres-messages.ts';
+import { checkOrigin, recordOrigin } from './system-postgres-origin.ts';
 import {
   ConnectionQueue,
   type PostgresPool,
@@ -181,7 +182,12 @@ class Tables {
       INSERT INTO ${this.#prefix}kontiki_checkpoints AS stored VALUES ($1, $2, $3, $4)
       ON CONFLICT (service) DO UPDATE SET generation = $2, log_index = $3, data = $4
       WHERE (stored.generation, stored.log_index) <= ($5::bigint, $6::bigint) RETURNING 1`;
-    return (await this.#transaction(query => query(sql, values), signal)).length === 1;
+    const saved = await this.#transaction(async query => {
+      const rows = await query(sql, values);
+      if (rows.length === 1) await recordOrigin(query, this.#prefix, this.#service);
+      return rows;
+    }, signal);
+    return saved.length === 1;
   }
 
   async load(signal?: AbortSignal): Promise<Uint8Array | null> {
@@ -189,7 +195,11 @@ class Tables {
       SELECT substring(data FROM start FOR ${SLICE_BYTES}) AS slice
       FROM ${this.#prefix}kontiki_checkpoints, generate_series(1, length(data) + 1, ${SLICE_BYTES}) AS start
       WHERE service = $1 ORDER BY start`;
-    const rows = await this.#transaction(query => query(sql, [this.#service]), signal);
+    const rows = await this.#transaction(async query => {
+      const slices = await query(sql, [this.#service]);
+      if (slices.length > 0) await checkOrigin(query, this.#prefix, this.#service);
+      return slices;
+    }, signal);
     return rows.length === 0 ? null : Buffer.concat(rows.map(({ slice }) => slice as Uint8Array));
   }
 

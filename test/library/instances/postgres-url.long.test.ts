@@ -157,8 +157,11 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
         // A replica that was not stopped follows.
         expect(await use(next, 'next')).toBe('moved');
         const left =
-          'SELECT service FROM kontiki_leases UNION SELECT service FROM kontiki_checkpoints UNION SELECT service FROM kontiki_aside';
-        expect((await poolOf().query(left)).rows).toEqual([{ service: 'other' }]);
+          'SELECT service FROM kontiki_leases UNION SELECT service FROM kontiki_checkpoints UNION SELECT service FROM kontiki_aside ORDER BY 1';
+        expect((await poolOf().query(left)).rows).toEqual([
+          { service: 'other' },
+          { service: 'other\norigin' },
+        ]);
       },
     );
 
@@ -166,7 +169,7 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       await use(released(), 'old');
       await use(open('?schema=production'), 'production');
       const { rows } = await poolOf().query(
-        "SELECT * FROM kontiki_leases WHERE service <> 'orders'",
+        "SELECT * FROM kontiki_leases WHERE service LIKE '%schema'",
       );
       expect(rows).toEqual([
         { service: 'orders\nschema', revision: '1', value: '{"version":1,"schema":"production"}' },

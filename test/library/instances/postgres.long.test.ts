@@ -329,6 +329,52 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       expect(await store.load()).toBeNull();
     });
 
+    test('a copy of the database is refused until it is cleared or adopted', async () => {
+      const admin = open();
+      const service = "bücher's";
+      await admin.query('CREATE DATABASE shop');
+      const original = server.pool({ database: 'shop' });
+      await postgresStore(original, { service }).save(sampleCheckpoint(1, 7), OVER_ANY);
+      await original.end();
+      for (const step of ['cleared', 'adopted']) {
+        await admin.query(`CREATE DATABASE ${step} TEMPLATE shop`);
+        const pool = open({ database: step });
+        const store = postgresStore(pool, { service });
+        const error = await store.load().catch(({ message }) => message);
+        expect(error).toContain('copied from the database "shop",');
+        await pool.query(step === 'cleared' ? CLEAR! : error.split('run: ')[1]);
+        expect((await store.load()) !== null).toBe(step === 'adopted');
+      }
+    });
+
+    test('a database of the same name on another server is a copy, unless a running cluster saves there', async () => {
+      const { admin, store } = await setUp();
+      await store.save(sampleCheckpoint(2, 7), OVER_ANY);
+      const [{ value }] = (await admin.query('SELECT value FROM kontiki_leases'))
+        .rows as never[] as [{ value: string }];
+      expect(value).toMatch(/^\{"version":1,"server":"-?\d+","database":"postgres"\}$/);
+      await admin.query(
+        `UPDATE kontiki_leases SET value = '{"version":1,"server":"1","database":"postgres"}'`,
+      );
+      await store.save(sampleCheckpoint(1, 1), {
+        ...OVER_ANY,
+        replacesUpTo: { generation: 1, index: 1 },
+      });
+      await expect(store.load()).rejects.toThrow('of another server');
+      await store.save(sampleCheckpoint(2, 8), OVER_ANY);
+      expect(await store.load()).not.toBeNull();
+    });
+
+    test('a role that may not read the identifier of the server uses the store', async () => {
+      const { admin, store } = await setUp({ user: 'blind' });
+      await postgresStore(admin).save(sampleCheckpoint(1, 1), OVER_ANY);
+      await admin.query(`CREATE ROLE blind LOGIN; GRANT USAGE ON SCHEMA public TO blind;
+        GRANT ALL ON ALL TABLES IN SCHEMA public TO blind; REVOKE EXECUTE ON FUNCTION pg_control_system FROM PUBLIC`);
+      expect(await store.load()).not.toBeNull();
+      expect(await store.save(sampleCheckpoint(1, 2), OVER_ANY)).toBe(true);
+      expect(await postgresStore(admin).load()).not.toBeNull();
+    });
+
     test('KONTIKI_STORE takes a URL once pg is installed, and its password is not logged', async () => {
       await setUp();
       await using sandbox = new Sandbox();

@@ -1,0 +1,56 @@
+// Keeps a service from starting on a copy of another database, whose stored jobs it would run. A row beside the checkpoint
+// names the database in which that was saved. A failover, a physical restore and a new host name all keep that name.
+
+import type { Query } from './system-postgres-queue.ts';
+
+/** A stored format. */
+interface Origin {
+  /** The system identifier, which initdb chooses; null if the role may not read it. */
+  readonly server: string | null;
+  readonly database: string;
+}
+
+/** The key of the row in kontiki_leases. Earlier releases never read it. */
+function originKey(service: string): string {
+  return `${service}\norigin`;
+}
+
+/** Called in the transaction that has saved a checkpoint. A running cluster thereby follows its database to a new server. */
+export async function recordOrigin(query: Query, prefix: string, service: string): Promise<void> {
+  await query(
+    `INSERT INTO ${prefix}kontiki_leases AS stored VALUES ($1, 1, $2)
+    ON CONFLICT (service) DO UPDATE SET value = $2 WHERE stored.value <> $2`,
+    [originKey(service), JSON.stringify({ version: 1, ...(await originOf(query)) })],
+  );
+}
+
+/** Rejects if the checkpoint is known to have been saved in another database. */
+export async function checkOrigin(query: Query, prefix: string, service: string): Promise<void> {
+  const [row] = await query(
+    `SELECT value, relnamespace::regnamespace::text AS schema, quote_literal($2::text) AS service
+    FROM ${prefix}kontiki_leases AS stored JOIN pg_class ON pg_class.oid = stored.tableoid WHERE service = $1`,
+    [originKey(service), service],
+  );
+  if (row === undefined) return;
+  const saved: Origin = JSON.parse(String(row['value']));
+  const { server, database } = await originOf(query);
+  const isSameServer = server === null || saved.server === null || server === saved.server;
+  if (isSameServer && database === saved.database) return;
+  const where = isSameServer ? '' : ' of another server';
+  throw new Error(
+    `it was copied from the database ${JSON.stringify(saved.database)}${where}, and this service would run that one's jobs. In a copy, as for staging, clear the state: docs/guide/stores.md#a-copy-of-the-database. If this database replaces the other, run: DELETE FROM ${row['schema']}.kontiki_leases WHERE service = ${row['service']} || chr(10) || 'origin';`,
+  );
+}
+
+async function originOf(query: Query): Promise<Origin> {
+  // A refused call would abort the transaction.
+  const [session] = await query(
+    `SELECT current_database()::text AS database,
+      has_function_privilege(to_regprocedure('pg_catalog.pg_control_system()'), 'EXECUTE')::text AS reads`,
+  );
+  const [control] =
+    session!['reads'] === 'true'
+      ? await query('SELECT system_identifier::text AS id FROM pg_catalog.pg_control_system()')
+      : [];
+  return { server: control ? String(control['id']) : null, database: String(session!['database']) };
+}

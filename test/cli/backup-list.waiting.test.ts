@@ -154,7 +154,8 @@ test('a missing or empty directory, foreign files and malformed flags are explai
   const dir = directory();
   const says = (code: number, text: string) => ({ code, stderr: expect.stringContaining(text) });
   expect(await run(join(dir, 'missing'))).toMatchObject(says(1, 'does not exist'));
-  expect(await run('s3://')).toMatchObject(says(64, 's3://BUCKET/PREFIX'));
+  const urls = ['s3://', 's3://a/b?endpoint=c', 's3://a/b#c', 's3://a/b ', 's3:/a/b', 'gs://a/b'];
+  for (const url of urls) expect(await run(url)).toMatchObject(says(64, 's3://BUCKET/PREFIX'));
   expect(await run(dir)).toMatchObject(says(0, 'holds no backups'));
   writeFileSync(join(dir, 'empty.db'), '');
   mkdirSync(join(dir, 'folder.kbackup'));

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { ListMultipartUploadsCommand, S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { systemClock } from '../../src/core/base/system-clock.ts';
-import { type Backup, joinCluster } from '../../src/library/entry/index.ts';
+import { type Backup, backupDirectory, joinCluster } from '../../src/library/entry/index.ts';
 import { adminCalls } from '../../src/library/frameworks/console/admin.ts';
 import { verifyBackup, writeBackup } from '../../src/library/node/backups/format.ts';
 import { StoredLog } from '../../src/library/node/backups/log/stored-log.ts';
@@ -368,10 +368,17 @@ describe('on a server that misbehaves', () => {
   );
 });
 
+test("a bucket's URL is not taken for a directory", () => {
+  for (const url of ['s3://user:hidden@a/b', 's3:/a/b'])
+    expect(() => backupDirectory(url)).toThrow(/^(?!.*hidden).*backupBucket/);
+});
+
 test.each([
   [{ client: { credentials: { secretAccessKey: 'hidden' } }, bucket: 'a' }, /needs an S3Client/],
   [{ bucket: 's3://user:hidden@a/b' }, /without s3:/],
   [{ bucket: undefined }, /name of a bucket/],
+  [{ bucket: 'a', prefix: 'shop?secret=hidden' }, /options after/],
+  [{ bucket: 'a', prefix: 's3://a/shop' }, /without s3:/],
   [{ bucket: 'a', path: 'b' }, /path/],
 ])('the options %j are refused', (options, text) => {
   const create = () => backupBucket({ client: { send() {} }, ...options } as never);

@@ -2,6 +2,7 @@
 
 import { readdir } from 'node:fs/promises';
 import { basename } from 'node:path';
+import { looksLikeUrl } from '../../core/base/check-options.ts';
 import { messageOf } from '../../core/base/errors.ts';
 import type { DeclaredCluster } from '../../core/members/start/choose-backup.ts';
 import { splitList } from '../../etcd/server/config/config.ts';
@@ -30,7 +31,7 @@ export interface ListFlags extends MemberFlags {
 type Source = Pick<ListRequest, 'dir' | 'format' | 'files' | 'signal'>;
 
 export function list(this: CliContext, flags: ListFlags, dir: string): Promise<void> {
-  if (dir.startsWith('s3://'))
+  if (looksLikeUrl(dir))
     return withStore(this, dir, async (store, signal) => {
       const format = bucketFormat(store, signal);
       // A bucket that can't be listed is an error, like a missing directory.

@@ -1,5 +1,6 @@
 // Opens the backup location that an argument names, for the length of one command.
 
+import { looksLikeUrl } from '../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../core/base/errors.ts';
 import type { BackupStore } from '../../library/node/backups/options.ts';
 import { backupDirectory } from '../../library/stores/system-backup-directory.ts';
@@ -40,11 +41,16 @@ export function withStore(
 }
 
 export async function openStore(location: string, env: Environment): Promise<OpenStore> {
-  if (!location.includes('://')) return { store: backupDirectory(location) };
+  if (!looksLikeUrl(location)) return { store: backupDirectory(location) };
   const [, bucket, prefix] = /^s3:\/\/([\w.-]+)(\/.*)?$/.exec(location) ?? [];
   // The value is not shown, because a URL may have credentials.
   if (bucket === undefined)
     throw usageError('LOCATION must be a directory, or s3://BUCKET/PREFIX.');
+  if (/[?#]|\s$/.test(prefix ?? ''))
+    throw usageError('s3://BUCKET/PREFIX takes no options after ? or #, and no space at its end.', [
+      'Set AWS_ENDPOINT_URL and AWS_REGION instead of options.',
+      'Backups that were saved to this location are in a folder of that whole name: first move them to PREFIX.',
+    ]);
   const { S3Client } = await import('@aws-sdk/client-s3').catch(() => {
     throw usageError('a bucket needs the AWS SDK.', ['npm install @aws-sdk/client-s3']);
   });

@@ -51,6 +51,11 @@ export function mayHavePassword(text: string): boolean {
   return /:.*(@|%40)|(password|pwd)\s*=|postgres(ql)?:\//is.test(text);
 }
 
+/** Whether a value that should be a path is a URL, also one whose second slash is lost. A Windows drive is none. */
+export function looksLikeUrl(text: string): boolean {
+  return /:\/\/|^[a-z][\w+.-]+:\//i.test(text);
+}
+
 /** Rejects unknown option names, and options that are not an object. Both would silently leave the defaults. */
 export function checkNames(options: unknown, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) {

@@ -3,7 +3,7 @@
 
 import { buffer } from 'node:stream/consumers';
 import type { S3Client } from '@aws-sdk/client-s3';
-import { checkNames, invalid, wrongValue } from '../../core/base/check-options.ts';
+import { checkNames, invalid, looksLikeUrl, wrongValue } from '../../core/base/check-options.ts';
 import { KontikiError } from '../../core/base/errors.ts';
 import { storeAsNewest } from '../../core/replica/backup-store.ts';
 import { readRecordFiles, recordFile, recordName } from '../../core/replica/lineage-records.ts';
@@ -77,6 +77,10 @@ function placeOf(options: BackupBucketOptions): BucketPlace {
       '`bucket` must be the name of a bucket, without s3:// or a path. A folder goes into `prefix`.',
     );
   if (typeof prefix !== 'string') throw wrongValue('prefix', prefix, "a folder's name");
+  if (looksLikeUrl(prefix) || /\?.*=/s.test(prefix))
+    throw invalid(
+      "`prefix` must be a folder's name, without s3:// or options after a `?`. Those go to the S3Client. If backups exist under this prefix, first move them to the new folder.",
+    );
   const folders = prefix.split('/').filter(name => name !== '' && name !== '.');
   return { client, bucket, prefix: folders.map(name => `${name}/`).join('') };
 }

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { createReadStream, existsSync, realpathSync } from 'node:fs';
 import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { wrongValue } from '../../core/base/check-options.ts';
+import { invalid, looksLikeUrl, wrongValue } from '../../core/base/check-options.ts';
 import { KontikiError } from '../../core/base/errors.ts';
 import { hasCode } from '../../core/base/files.ts';
 import { systemHost } from '../../core/base/system-host.ts';
@@ -78,6 +78,11 @@ const DIRECTORIES = new WeakMap<CheckpointStore['save'], string>();
 /** Keeps backups as files in a directory that all nodes share, outside their own volumes. */
 export function backupDirectory(path: string): DirectoryStore {
   if (typeof path !== 'string' || path === '') throw wrongValue('path', path, "a directory's path");
+  // The value is not shown, because a URL may have credentials.
+  if (looksLikeUrl(path))
+    throw invalid(
+      "backupDirectory() needs a directory's path, not a URL. For a bucket, use backupBucket() of kontiki/s3.",
+    );
   const dir = resolve(path);
   const files = filesOf(dir);
   let hasLease = false;

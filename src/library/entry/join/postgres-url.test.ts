@@ -120,10 +120,12 @@ test.each([
   ['?currentSchema=staging', true],
   ['?search_path=staging', true],
   ['?dbname=staging', true],
-])('the parameters %s cause a warning: %s', async (query, warns) => {
+  ['?schema=', true],
+  ['?schema=a&schema=b', true],
+  ['#?schema=staging', true],
+])('the parameters %s are refused: %s', async (query, isRefused) => {
   const output = await outputOf(URL_TEXT + query, failure('down'));
-  expect(output).toContain('postgres://db.invalid/app');
-  expect(output.includes('has no effect')).toBe(warns);
+  expect(output).toContain(isRefused ? 'INVALID_OPTION' : 'postgres://db.invalid/app');
 });
 
 test('the processes of one machine meet only if their URLs name the same schema', () => {

@@ -1,14 +1,12 @@
 // Reads the postgres:// URL of a store, and explains why a connection to it fails. No result contains the password.
 
-import { mayHavePassword } from '../../../core/base/check-options.ts';
+import { invalid, mayHavePassword } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 
 export interface PostgresUrl {
   /** Prisma's parameter, which `pg` ignores. */
   readonly schema: string | undefined;
-  /** Null if the URL is malformed, so that a part of the password may stand where the host or the database should. */
-  readonly location: string | null;
-  readonly warnings: readonly string[];
+  readonly location: string;
 }
 
 /** Parameters by which other drivers select data, and `pg` does not. */
@@ -23,24 +21,28 @@ const UNTRUSTED =
 const PRIVATE_CA =
   "If the provider has a private CA, download its certificate and add sslrootcert=/path/to/ca.pem. If it publishes none, as Heroku, sslmode=no-verify encrypts without checking the server's identity";
 
+/** Throws if a part of the URL would be misread or ignored, so that it might name other data than its author means. */
 export function parsePostgresUrl(text: string): PostgresUrl {
   // Like `pg`, accepts a user without a host, as for a Unix socket.
   const url = [text, text.replace('@/', '@localhost/')]
     .filter(one => URL.canParse(one))
     .map(one => new URL(one))[0];
-  const schema = url?.searchParams.get('schema') || undefined;
-  if (url === undefined || !isWellFormed(url)) {
-    const warning = `the URL of the store looks malformed, so messages leave out its parts. ${ENCODE}.`;
-    return { schema, location: null, warnings: [warning] };
-  }
-  const ignored = [...url.searchParams.keys()].filter(key => key !== 'schema' && IGNORED.test(key));
+  // A part of the password may stand where the host or the database should.
+  if (url === undefined || !isWellFormed(url))
+    throw invalid(`the URL of the store (KONTIKI_STORE) is malformed. ${ENCODE}.`);
+  const ignored = [...url.searchParams.keys()].find(key => key !== 'schema' && IGNORED.test(key));
+  if (ignored !== undefined)
+    throw invalid(
+      `the parameter ${ignored} of the store's URL (KONTIKI_STORE) has no effect, so environments that differ only in it would share their state and jobs. Remove it to keep the present state. For a state of its own, choose the database by the URL's path, or the schema by ?schema=NAME.`,
+    );
+  const [schema, ...more] = url.searchParams.getAll('schema');
+  if (schema === '' || more.some(other => other !== schema))
+    throw invalid(
+      "the parameter schema of the store's URL (KONTIKI_STORE) is empty, or has several values. Give one name, or remove it. To keep the present state, remove an empty one, or keep the first.",
+    );
   return {
     schema,
     location: `postgres://${url.host}${url.pathname}${schema === undefined ? '' : `?schema=${schema}`}`,
-    warnings: ignored.map(
-      key =>
-        `the parameter ${key} of the store's URL has no effect, so environments that differ only in it share their state and jobs. Choose the database by the URL's path, and the schema by ?schema=NAME.`,
-    ),
   };
 }
 
@@ -62,10 +64,6 @@ export function connectionError(error: unknown, { location }: PostgresUrl): Erro
   const code = String((error as { code?: unknown } | null)?.code ?? '');
   const message = messageOf(error);
   const remedy = remedyOf(code, message);
-  if (location === null) {
-    const next = remedy ?? `Its URL looks malformed. ${ENCODE}`;
-    return new Error(`can't connect to PostgreSQL (${code || 'no error code'}). ${next}`);
-  }
   // These messages quote the user, which is the password if the URL lacks a colon or a user name.
   const reason = code.startsWith('28') ? message.replace(/(user|role) "[^"]*"/g, '$1') : message;
   const shown = mayHavePassword(reason) ? `error ${code || 'without a code'}` : reason;

@@ -73,7 +73,6 @@ function openPostgres(
 ): OpenedStore {
   const { Pool } = (settings.loadDriver ?? loadPg)();
   const url = parsePostgresUrl(connectionString);
-  for (const text of url.warnings) settings.warn(text);
   const driver = new Pool({
     connectionString,
     max: 2,
@@ -102,7 +101,7 @@ function openPostgres(
   const identity = identityOf(postgresStore(driver, { service }));
   return {
     store: withIdentity({ ...store, load }, () => identityOf(store)),
-    location: url.location ?? 'PostgreSQL',
+    location: url.location,
     identity: identity && identity + environment,
     close: () => driver.end(),
   };

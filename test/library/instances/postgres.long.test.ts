@@ -350,9 +350,8 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
     test('a database of the same name on another server is a copy, unless a running cluster saves there', async () => {
       const { admin, store } = await setUp();
       await store.save(sampleCheckpoint(2, 7), OVER_ANY);
-      const [{ value }] = (await admin.query('SELECT value FROM kontiki_leases'))
-        .rows as never[] as [{ value: string }];
-      expect(value).toMatch(/^\{"version":1,"server":"-?\d+","database":"postgres"\}$/);
+      const { rows } = await admin.query('SELECT value FROM kontiki_leases');
+      expect(rows[0]!['value']).toMatch(/^\{"version":1,"server":"-?\d+","database":"postgres"\}$/);
       await admin.query(
         `UPDATE kontiki_leases SET value = '{"version":1,"server":"1","database":"postgres"}'`,
       );

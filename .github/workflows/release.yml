@@ -126,7 +126,7 @@ jobs:
       - name: Make the published image the default
         run: |
           sed -i -e '/# No image is published yet/d' -e "s|^  repository: kontiki$|  repository: $IMAGE|" deploy/helm/kontiki/values.yaml
-          helm template deploy/helm/kontiki | grep -F "image: \"$IMAGE:"
+          helm template deploy/helm/kontiki -f deploy/helm/kontiki/examples/gitops.yaml | grep -F "image: \"$IMAGE:"
           helm package deploy/helm/kontiki
       - run: |
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"

@@ -1,4 +1,7 @@
 # The settings of the chart. docs/operate/kubernetes.md explains the tasks, and examples/ has a file for each.
+#
+# auth.enabled, backup.enabled and spread.nodes are `auto`, which gives a new release the safe value. An upgrade fails if
+# `auto` would change the running release. `helm template` can't read that release, so it needs all three to be set.
 
 # The number of members, 1 to 9. Change it with `helm upgrade`, not with `kubectl scale`.
 replicas: 3
@@ -26,7 +29,7 @@ autoMembers: true
 # A member with a damaged log sets its files aside and fetches the data again.
 autoRepair: true
 # Start an empty cluster only once. The ConfigMap NAME-has-data records that, and outlives `helm uninstall`.
-bootstrapOnce: false
+bootstrapOnce: true
 # Never start a new cluster without data, not even at the first install.
 refuseEmptyCluster: false
 
@@ -62,7 +65,8 @@ tls:
 
 # Creates the user root and turns authentication on. No client is served before that.
 auth:
-  enabled: false
+  # auto means true.
+  enabled: auto
   # A Secret with the key `password`. Empty means that the chart generates one, and keeps it.
   existingSecret: ""
 
@@ -84,7 +88,8 @@ persistence:
 
 # Scheduled backups, to one volume that all members mount. If all members lose their data, they restore the newest.
 backup:
-  enabled: false
+  # auto means true, and needs storageClass or existingClaim, because most default classes lack ReadWriteMany.
+  enabled: auto
   # An interval, or a cron expression.
   schedule: 1h
   # The time zone of a cron expression. Empty means UTC.
@@ -134,7 +139,8 @@ podDisruptionBudget:
 # ScheduleAnyway prefers different zones and nodes for the members. DoNotSchedule requires an even spread.
 spread:
   zones: ScheduleAnyway
-  nodes: ScheduleAnyway
+  # auto means DoNotSchedule.
+  nodes: auto
 
 # Both need the Prometheus Operator. `labels` are those by which your Prometheus selects them.
 metrics:

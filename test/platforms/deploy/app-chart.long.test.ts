@@ -110,7 +110,12 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     expect(pod.terminationGracePeriodSeconds - lifecycle.preStop.sleep.seconds).toBe(60);
     expect(securityContext.readOnlyRootFilesystem).toBe(true);
     expect(objects['PodDisruptionBudget/shop'].spec.maxUnavailable).toBe(1);
-    expect(pod.topologySpreadConstraints).toHaveLength(2);
+    expect(pod.topologySpreadConstraints).toMatchObject([
+      { topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'DoNotSchedule' },
+      { topologyKey: 'topology.kubernetes.io/zone', whenUnsatisfiable: 'ScheduleAnyway' },
+    ]);
+    const [settings] = objects['Job/shop-prepare'].spec.template.spec.containers[0].args;
+    expect(JSON.parse(settings).spread).toBe('auto');
   });
 
   test("the Services and the budget select the application's pods, and no Job's", () => {

@@ -7,7 +7,10 @@ import { restartUnready } from '../../../deploy/helm/kontiki-app/files/restart.m
 describe('the check of the values', () => {
   const SETTINGS = { name: 'shop', replicas: 3, image: 'shop:1', volumes: '5Gi', revision: 3 };
 
-  function check(change: object, { isImporting = false, hasStarted = true, status = {} } = {}) {
+  function check(
+    change: object,
+    { isImporting = false, hasStarted = true, status = {}, nodes = 'ScheduleAnyway' } = {},
+  ) {
     const annotations = {
       'kontiki/replicas': '3',
       'kontiki/volumes': '5Gi',
@@ -16,7 +19,16 @@ describe('the check of the values', () => {
     const env = isImporting ? [{ name: 'IMPORT_FROM', value: '/data/import.db' }] : [];
     const live = {
       metadata: { annotations },
-      spec: { template: { spec: { containers: [{ name: 'app', image: 'shop:1', env }] } } },
+      spec: {
+        template: {
+          spec: {
+            containers: [{ name: 'app', image: 'shop:1', env }],
+            topologySpreadConstraints: [
+              { topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: nodes },
+            ],
+          },
+        },
+      },
       status: { readyReplicas: 3, ...status },
     };
     return checkChange({ ...SETTINGS, ...change }, live, async () => hasStarted);
@@ -25,6 +37,7 @@ describe('the check of the values', () => {
   test.each([
     [{ imports: true }, {}, 'would import nothing'],
     [{}, { isImporting: true, hasStarted: false }, 'still waits for its import'],
+    [{ spread: 'auto' }, {}, 'set spread.nodes=ScheduleAnyway'],
     [{ volumes: '6Gi' }, {}, 'persistence must stay 5Gi'],
     [{ replicas: 5, image: 'shop:2' }, {}, 'an image that runs already'],
     [{ replicas: 5 }, { status: { updateRevision: 'other' } }, 'wait for that rollout'],
@@ -36,6 +49,9 @@ describe('the check of the values', () => {
     ['a rollback to the revision that has imported', { imports: true, revision: 1 }, {}],
     ['an import that stays in the values', { imports: true }, { isImporting: true }],
     ['the first upgrade after an import', {}, { isImporting: true }],
+    ['the default placement of a new release', { spread: 'auto' }, { nodes: 'DoNotSchedule' }],
+    ['a chosen placement', { spread: 'DoNotSchedule' }, {}],
+    ['a rollback to the default placement', { spread: 'auto', revision: 1 }, {}],
     ['a growth', { replicas: 5 }, {}],
     [
       'any change while no pod is ready',

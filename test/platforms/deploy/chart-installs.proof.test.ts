@@ -1,12 +1,12 @@
 // The chart as a subchart, under `helm template`, on OpenShift, and over the last release.
 
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { hasHistory } from '../../support/released.ts';
 import { hasProgram } from '../../support/requirements.ts';
-import { template, writeParentChart, writeReleasedChart } from './charts.ts';
+import { PLAIN, template, templateOver, writeParentChart, writeReleasedChart } from './charts.ts';
 
 type Objects = ReturnType<typeof template>;
 type Labels = Record<string, string>;
@@ -30,20 +30,12 @@ let charts = 0;
 const newPath = (): string => join(folder, `${charts++}`);
 
 function render(aliases: object, chart = CHART, ...args: string[]): Objects {
-  return template('shop', writeParentChart(newPath(), chart, aliases), ...args);
+  const values = Object.entries(aliases).map(([alias, own]) => [alias, { ...PLAIN, ...own }]);
+  return template('shop', writeParentChart(newPath(), chart, Object.fromEntries(values)), ...args);
 }
 
-/** Renders as Helm does for a namespace with these objects. A parent's definition replaces the subchart's. */
 function renderOver(live: Objects, values: object, ...args: string[]): Objects {
-  const global = { live: { ...live, 'Secret/': { items: [] } } };
-  const parent = writeParentChart(newPath(), CHART, { store: { ...values, global } });
-  const object = 'get (first .).Values.global.live (slice . 2 | join "/") | default dict';
-  mkdirSync(join(parent, 'templates'));
-  writeFileSync(
-    join(parent, 'templates/_lookup.tpl'),
-    `{{ define "kontiki.lookup" }}{{ ${object} | toJson }}{{ end }}`,
-  );
-  return template('shop', parent, ...args);
+  return templateOver(newPath(), { chart: CHART, live, values: { ...PLAIN, ...values } }, ...args);
 }
 
 function podsOf(objects: Objects, ...kinds: string[]) {

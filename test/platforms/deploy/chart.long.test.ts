@@ -1,14 +1,14 @@
 // Lints and renders the Helm chart. test/platforms/server.ts runs it on Kubernetes.
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { samplesOf, textOf } from '../../compat/docs/pages.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { hasProgram } from '../../support/requirements.ts';
-import { template } from './charts.ts';
+import { PLAIN, PLAIN_VALUES, template, templateOver } from './charts.ts';
 import { run } from './tools.ts';
 
 const CHART = 'deploy/helm/kontiki';
@@ -16,7 +16,8 @@ const PAGE = 'docs/operate/kubernetes.md';
 const EXAMPLES = readdirSync(`${CHART}/examples`);
 const example = (name: string) => `--values=${CHART}/examples/${name}`;
 
-const render = (...args: string[]) => template('kontiki', CHART, '--namespace=shop', ...args);
+const render = (...args: string[]) =>
+  template('kontiki', CHART, '--namespace=shop', PLAIN_VALUES, ...args);
 
 /** The arguments after `serve`, as the kubelet expands them for the first pod. */
 function serverArgs(objects: ReturnType<typeof render>): string[] {
@@ -36,7 +37,7 @@ describe.runIf(hasProgram('helm'))('helm', () => {
   test.each([[[]], ...EXAMPLES.map(name => [[example(name)]])] as [string[]][])(
     'the values %j pass the lint, and the server accepts their flags',
     args => {
-      run('helm', 'lint', '--strict', CHART, ...args);
+      run('helm', 'lint', '--strict', CHART, PLAIN_VALUES, ...args);
       // The certificates exist only in a pod.
       const flags = serverArgs(render(...args))
         .filter(flag => !flag.includes('/etc/kontiki/tls/'))
@@ -54,10 +55,48 @@ describe.runIf(hasProgram('helm'))('helm', () => {
     const settings = [...text.matchAll(/--set (\S+)/g)].map(([, setting]) =>
       setting!.replace('$CLUSTER_ID', 'abc').replace(/\$\w+/, 'name'),
     );
-    expect(settings.length).toBeGreaterThan(8);
-    const objects = render('--is-upgrade', `--set=${settings.join(',')}`);
+    expect(settings.length).toBeGreaterThan(6);
+    const objects = render(
+      '--is-upgrade',
+      '--set=backup.enabled=true',
+      `--set=${settings.join(',')}`,
+    );
     for (const hook of ['restore', 'recover', 'scale-down', 'bootstrapped'])
       expect(objects).toHaveProperty([`Job/kontiki-${hook}`]);
+  });
+
+  describe('authentication, backups and placement', () => {
+    const over = (live: object, values: object) =>
+      templateOver(join(dirname(temporaryFile('')), 'parent'), { chart: CHART, live, values });
+    const withClass = { backup: { storageClass: 'shared' } };
+
+    test('are safe in a new release, whose upgrades need no choice', () => {
+      const objects = over({}, withClass);
+      const { spec } = objects['StatefulSet/shop-kontiki'].spec.template;
+      const [{ args, env }] = spec.containers;
+      expect(args).toContain('--backup-dir=/backups');
+      for (const name of ['KONTIKI_ROOT_PASSWORD_FILE', 'KONTIKI_REFUSE_EMPTY_CLUSTER'])
+        expect(env).toContainEqual(expect.objectContaining({ name }));
+      expect(spec.topologySpreadConstraints[0].whenUnsatisfiable).toBe('DoNotSchedule');
+      expect(over(objects, withClass)['StatefulSet/shop-kontiki'].spec.template.spec).toEqual(spec);
+      expect(() => over({}, {})).toThrow('Set backup.storageClass');
+    });
+
+    test('change in an upgrade only by choice', () => {
+      const live = over({}, PLAIN);
+      expect(() => over(live, {})).toThrow(
+        'as it is, set auth.enabled=false,backup.enabled=false,spread.nodes=ScheduleAnyway.',
+      );
+      expect(() => over(live, { ...PLAIN, ...withClass })).toThrow('set backup.enabled=false.');
+      expect(() => over(live, { ...PLAIN, auth: { enabled: true } })).not.toThrow();
+    });
+
+    test('must be chosen under `helm template`', () => {
+      expect(() => template(CHART)).toThrow(
+        'set auth.enabled=true,backup.enabled=true,spread.nodes=DoNotSchedule.',
+      );
+      expect(() => template(CHART, example('gitops.yaml'))).not.toThrow();
+    });
   });
 
   test('the hook knows the template and the image, and so sees whether a rollout begins', () => {

@@ -2,12 +2,17 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseAllDocuments } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { root } from '../../../scripts/lib.mjs';
 import { LAST_RELEASE } from '../../support/released.ts';
 import { run } from './tools.ts';
+
+const PLAIN_FILE = join(import.meta.dirname, 'plain-values.yaml');
+/** Choices for the server's chart: as an argument of Helm, which later values override, and as an object. */
+export const PLAIN_VALUES = `--values=${PLAIN_FILE}`;
+export const PLAIN: object = parse(readFileSync(PLAIN_FILE, 'utf8'));
 
 /** Returns the objects of `helm template` by `Kind/name`. The parser refuses duplicate keys. */
 export function template(...args: string[]) {
@@ -38,4 +43,21 @@ export function writeParentChart(directory: string, chart: string, values: objec
   writeFileSync(join(directory, 'Chart.yaml'), JSON.stringify(parent));
   writeFileSync(join(directory, 'values.yaml'), JSON.stringify(values));
   return directory;
+}
+
+/** Renders `chart` as Helm does for a namespace with these objects. A parent's definition replaces the subchart's. */
+export function templateOver(
+  directory: string,
+  { chart, live, values }: { chart: string; live: object; values: object },
+  ...args: string[]
+) {
+  const global = { live: { ...live, 'Secret/': { items: [] } } };
+  const parent = writeParentChart(directory, chart, { store: { ...values, global } });
+  const object = 'get (first .).Values.global.live (slice . 2 | join "/") | default dict';
+  mkdirSync(join(parent, 'templates'));
+  writeFileSync(
+    join(parent, 'templates/_lookup.tpl'),
+    `{{ define "kontiki.lookup" }}{{ ${object} | toJson }}{{ end }}`,
+  );
+  return template('shop', parent, ...args);
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { packageJson } from '../../../scripts/lib.mjs';
-import { writeParentChart, writeReleasedChart } from '../deploy/charts.ts';
+import { PLAIN, PLAIN_VALUES, writeParentChart, writeReleasedChart } from '../deploy/charts.ts';
 import { eventually, TIMEOUT_SECONDS } from '../deployment/steps.ts';
 import type { Lab } from '../lab/lab.ts';
 import { CHART, Release } from './release.ts';
@@ -13,8 +13,8 @@ export async function aliases(lab: Lab): Promise<void> {
   const release = await Release.inNewNamespace(lab, 'aliases');
   const image = { tag: packageJson().version };
   const values = {
-    config: { image, replicas: 3, backup: { enabled: true } },
-    locks: { image, replicas: 1, fullnameOverride: 'locks' },
+    config: { ...PLAIN, image, replicas: 3, backup: { enabled: true } },
+    locks: { ...PLAIN, image, replicas: 1, fullnameOverride: 'locks' },
   };
   const released = writeReleasedChart(join(lab.directory, 'released-chart'));
   const oldParent = writeParentChart(join(lab.directory, 'old-parent'), released, values);
@@ -51,6 +51,7 @@ export async function syncs(lab: Lab): Promise<void> {
   const release = await Release.inNewNamespace(lab, 'syncs');
   const ids = { runAsUser: 1_000_650_000, runAsGroup: 0, fsGroup: 1_000_650_000 };
   const values = [
+    PLAIN_VALUES,
     '--set=replicas=1,auth.enabled=true',
     `--set-json=podSecurityContext=${JSON.stringify(ids)}`,
   ];

@@ -8,6 +8,7 @@ import { parse } from 'yaml';
 import { packageJson, root } from '../../../scripts/lib.mjs';
 import { commandsIn, samplesOf } from '../../compat/docs/pages.ts';
 import { Authority } from '../../support/certificates.ts';
+import { PLAIN_VALUES } from '../deploy/charts.ts';
 import { eventually, step, TIMEOUT_SECONDS } from '../deployment/steps.ts';
 import type { Lab } from '../lab/lab.ts';
 import { aliases, syncs } from './indirect-installs.ts';
@@ -53,6 +54,7 @@ async function examples(lab: Lab): Promise<void> {
       CHART,
       '-n',
       namespace,
+      PLAIN_VALUES,
       example(name),
     ]);
     const check = ['--dry-run=server', '--validate=strict', '--warnings-as-errors'];
@@ -110,7 +112,7 @@ async function password(lab: Lab): Promise<void> {
 
 async function bootstrapOnce(lab: Lab): Promise<void> {
   const release = await Release.inNewNamespace(lab, 'once');
-  const install = () => release.helm('install', CHART, '--set=replicas=1,bootstrapOnce=true');
+  const install = () => release.helm('install', CHART, PLAIN_VALUES, '--set=replicas=1');
   const waits = async () => {
     await eventually('the empty member waits', async () =>
       (await release.kubectl('logs', 'kontiki-0')).includes('--refuse-empty-cluster'),

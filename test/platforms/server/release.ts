@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageJson, root } from '../../../scripts/lib.mjs';
+import { PLAIN_VALUES } from '../deploy/charts.ts';
 import { eventually, TIMEOUT_SECONDS } from '../deployment/steps.ts';
 import type { Lab } from '../lab/lab.ts';
 import { Writes } from './writes.ts';
@@ -63,7 +64,7 @@ export class Release {
   }
 
   install(...args: string[]): Promise<string> {
-    return this.helm('install', CHART, '--wait', LOG_FILE, ...args);
+    return this.helm('install', CHART, '--wait', PLAIN_VALUES, LOG_FILE, ...args);
   }
 
   upgrade(...settings: string[]): Promise<string> {

@@ -6,7 +6,7 @@
  * @param hasStarted Resolves to whether a pod of this name has ever been ready.
  */
 export async function checkChange(settings, live, hasStarted) {
-  const { name, replicas, image, volumes, revision, imports = false } = settings;
+  const { name, replicas, image, volumes, revision, spread, imports = false } = settings;
   const annotations = live?.metadata.annotations ?? {};
   const app = live?.spec.template.spec.containers.find(one => one.name === 'app');
   const isImporting = app?.env.some(one => one.value === '/data/import.db') === true;
@@ -26,6 +26,15 @@ export async function checkChange(settings, live, hasStarted) {
   if (liveVolumes !== volumes)
     throw new Error(
       `Kubernetes can't change the volumes of a StatefulSet, so persistence must stay ${liveVolumes}. To enlarge the volumes, edit their claims.`,
+    );
+
+  // A pod whose volume is on the same machine as another's could never start again.
+  const placement = live?.spec.template.spec.topologySpreadConstraints?.find(
+    one => one.topologyKey === 'kubernetes.io/hostname',
+  );
+  if (spread === 'auto' && placement?.whenUnsatisfiable === 'ScheduleAnyway' && !isRollback)
+    throw new Error(
+      'This upgrade would change the placement of the pods, so choose it. To keep it, set spread.nodes=ScheduleAnyway. The safer value is spread.nodes=DoNotSchedule, if `kubectl get pods -o wide` shows an even spread over the machines.',
     );
 
   // New pods vote as soon as they start. If their release crashes, they can take the majority from the old pods.

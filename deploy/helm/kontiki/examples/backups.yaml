@@ -3,5 +3,3 @@ backup:
   enabled: true
   schedule: "0 */6 * * *"
   keep: 28
-# A volume that failed to mount must not look like a new cluster. Leave this out at the first install.
-refuseEmptyCluster: true

@@ -4,4 +4,8 @@ peerSecret:
 auth:
   enabled: true
   existingSecret: kontiki-root
-bootstrapOnce: true
+backup:
+  enabled: true
+  existingClaim: kontiki-backups
+spread:
+  nodes: DoNotSchedule

@@ -139,7 +139,14 @@ labels:
 {{- define "kontiki.live" -}}
 {{- with include "kontiki.lookup" (list . "apps/v1" "StatefulSet" (include "kontiki.name" .)) | fromJson -}}
 {{- $annotations := .metadata.annotations | default dict -}}
+{{- $volumes := list -}}
+{{- range .spec.template.spec.volumes }}{{ $volumes = append $volumes .name }}{{ end -}}
+{{- $spread := dict -}}
+{{- range .spec.template.spec.topologySpreadConstraints }}{{ $_ := set $spread .topologyKey .whenUnsatisfiable }}{{ end -}}
 {{- dict
+  "auth.enabled" (has "kontiki-root-password" $volumes)
+  "backup.enabled" (has "backups" $volumes)
+  "spread.nodes" (get $spread "kubernetes.io/hostname" | default "ScheduleAnyway")
   "replicas" .spec.replicas
   "autoMembers" (has "--auto-members" (first .spec.template.spec.containers).args)
   "runAsUser" (dig "securityContext" "runAsUser" nil .spec.template.spec)

@@ -24,7 +24,7 @@
         {{- toYaml . | nindent 8 }}
       {{- end }}
       topologySpreadConstraints:
-        {{- range $key, $rule := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" .Values.spread.nodes }}
+        {{- range $key, $rule := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" (replace "auto" "DoNotSchedule" .Values.spread.nodes) }}
         - topologyKey: {{ $key }}
           maxSkew: 1
           whenUnsatisfiable: {{ $rule }}

@@ -1,5 +1,6 @@
-// Keeps a service from starting on a copy of another database, whose stored jobs it would run. A row beside the checkpoint
-// names the database in which that was saved. A failover, a physical restore and a new host name all keep that name.
+// Keeps a service from starting in the wrong place: on a copy of another database, whose stored jobs it would run, or empty
+// beside its own state. A row beside the checkpoint names the database in which that was saved. A failover, a physical
+// restore and a new host name all keep that name.
 
 import type { Query } from './system-postgres-queue.ts';
 
@@ -40,6 +41,22 @@ export async function checkOrigin(query: Query, prefix: string, service: string)
   throw new Error(
     `it was copied from the database ${JSON.stringify(saved.database)}${where}, and this service would run that one's jobs. In a copy, as for staging, clear the state: docs/guide/stores.md#a-copy-of-the-database. If this database replaces the other, run: DELETE FROM ${row['schema']}.kontiki_leases WHERE service = ${row['service']} || chr(10) || 'origin';`,
   );
+}
+
+/** Rejects if a store's URL has saved this service's checkpoint, in the schema that it chooses for this connection. */
+export async function checkNotInUrlSchema(query: Query, service: string): Promise<void> {
+  const [table] = await query(
+    `SELECT c.oid::regclass::text AS name, nspname::text AS schema
+    FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE nspname = 'kontiki_' || current_schema() AND relname = 'kontiki_checkpoints'
+      AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')`,
+  );
+  if (table === undefined) return;
+  const rows = await query(`SELECT 1 FROM ${table['name']} WHERE service = $1`, [service]);
+  if (rows.length > 0)
+    throw new Error(
+      `the state of this service is where a postgres:// URL has saved it. Pass postgresStore() the option schema: '${table['schema']}', or another service for a new state`,
+    );
 }
 
 async function originOf(query: Query): Promise<Origin> {

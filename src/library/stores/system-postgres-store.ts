@@ -28,7 +28,7 @@ import {
   type TableAccess,
 } from './system-postgres-journal.ts';
 import { MESSAGE_TABLES, messageMethods } from './system-postgres-messages.ts';
-import { checkOrigin, recordOrigin } from './system-postgres-origin.ts';
+import { checkNotInUrlSchema, checkOrigin, recordOrigin } from './system-postgres-origin.ts';
 import {
   ConnectionQueue,
   type PostgresPool,
@@ -198,6 +198,8 @@ class Tables {
     const rows = await this.#transaction(async query => {
       const slices = await query(sql, [this.#service]);
       if (slices.length > 0) await checkOrigin(query, this.#prefix, this.#service);
+      else if (this.#prefix === '' && this.#locator === null)
+        await checkNotInUrlSchema(query, this.#service);
       return slices;
     }, signal);
     return rows.length === 0 ? null : Buffer.concat(rows.map(({ slice }) => slice as Uint8Array));

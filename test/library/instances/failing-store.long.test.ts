@@ -42,15 +42,16 @@ test('a journal that is refused for two seconds stays in use', async () => {
 });
 
 test.each([1, 3])(
-  '%i instances that start without a journal begin it when they can',
+  '%i instances that find no journal wait, and start when they can keep one',
   async count => {
     const service = new JournaledService();
     const nodes = await service.group(count);
     service.store.journal = null;
-    await service.done(nodes[0].propose(1, { timeoutMs: 20_000 }));
-    await service.clock.advance(3000);
-    expect(nodes[0].health().verdict).toBe('degraded');
+    const write = nodes[0].propose(1, { timeoutMs: 30_000 });
+    await service.clock.advance(15_000);
+    expect(nodes[0].health().verdict).toBe('unavailable');
     service.store.journal = service.journal;
+    await service.done(write);
     await service.clock.advance(15_000);
     expect(nodes[0].health().verdict).toBe('healthy');
     await service.done(nodes[0].propose(2));

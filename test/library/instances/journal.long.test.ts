@@ -612,15 +612,16 @@ describe('J7: silent instances', () => {
 });
 
 describe('stores and clusters without a journal', () => {
-  test('a store that cannot create the journal keeps the older rules, and the verdict says so', async () => {
+  test('no cluster starts until the store can create the journal', async () => {
     const service = new JournaledService();
     const store = service.store.connect();
     service.store.journal = null;
-    const [node] = await service.cluster(1, { checkpoint: { store, requireLease: true } });
-    await service.done(node.propose(1));
+    const [node] = await service.group(1, { checkpoint: { store, requireLease: true } });
     await service.clock.advance(15_000);
-    expect(service.warnings).toContainEqual(expect.stringContaining("can't create its journal"));
-    expect([node.health().verdict, service.store.record.journal]).toEqual(['degraded', undefined]);
+    expect(node.health().problem).toContain("can't create its journal");
+    expect(node.health().verdict).toBe('unavailable');
+    service.store.journal = service.journal;
+    await service.done(node.propose(1));
     await killAll(service, [node]);
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
   });

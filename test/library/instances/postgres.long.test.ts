@@ -364,6 +364,17 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       expect(await store.load()).not.toBeNull();
     });
 
+    test("a pool's store does not start empty beside the state that a URL has saved", async () => {
+      const { admin, pool } = await setUp();
+      await admin.query('CREATE SCHEMA kontiki_public');
+      const options = { service: 'orders', schema: 'kontiki_public' };
+      await postgresStore(pool, options).save(sampleCheckpoint(1, 1), OVER_ANY);
+      const load = (service: string) => postgresStore(pool, { service }).load();
+      await expect(load('orders')).rejects.toThrow("schema: 'kontiki_public'");
+      expect(await load('other')).toBeNull();
+      await admin.query('DROP SCHEMA kontiki_public CASCADE');
+    });
+
     test('a role that may not read the identifier of the server uses the store', async () => {
       const { admin, store } = await setUp({ user: 'blind' });
       await postgresStore(admin).save(sampleCheckpoint(1, 1), OVER_ANY);

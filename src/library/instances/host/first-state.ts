@@ -22,6 +22,7 @@ import {
 } from '../journal/stored-state.ts';
 import {
   gapText,
+  JOURNAL_UNAVAILABLE,
   JOURNAL_UNREADABLE,
   lostCommandText,
   unrecordedRefusalText,
@@ -68,6 +69,7 @@ export class FirstState {
         (await loadState(journal, needsImage => checkpoints.read(needsImage), ownIndex));
       const isReadable = journal?.isAvailable === true;
       if (!isReadable && needsJournal()) throw new Error(JOURNAL_UNREADABLE);
+      if (!isReadable && writesJournal) throw new Error(JOURNAL_UNAVAILABLE);
       if (load === this.#loads) {
         this.#wasOrderly = !needsJournal();
         this.#loaded = loaded;

@@ -4,9 +4,7 @@ import type { RecordHeader } from './record.ts';
 
 const GUIDE = 'docs/guide/stores.md';
 
-export const JOURNAL_MISSING = `the checkpoint store has no journal, so a crash of all instances loses the writes since the last checkpoint, and a takeover delays all locks. Give the store the methods of the journal: ${GUIDE}`;
-
-export const JOURNAL_UNAVAILABLE = `the checkpoint store can't create its journal, so a crash of all instances loses the writes since the last checkpoint, and a takeover delays all locks. Create the tables and grant the rights in ${GUIDE}. The journal then begins by itself`;
+export const JOURNAL_UNAVAILABLE = `the checkpoint store can't create its journal, so no cluster starts, and one that still runs would lose writes in a crash. Create the tables and grant the rights in ${GUIDE}. The journal then begins by itself`;
 
 export const JOURNAL_WITHDRAWN = `the store has had a journal, which this instance can't read now. Check the tables and the rights in ${GUIDE}`;
 

@@ -21,6 +21,7 @@ test.each([
   ['--backup-schedule=61 * * * *', 'not a cron expression'],
   ['--backup-schedule=0 0 30 2 *', 'matches no time'],
   ['--backup-time-zone=UTC', 'needs a cron expression'],
+  ['--backup-dir=s3://backups/etcd', 'not a URL'],
   ['--backup-dir=default.etcd/member/backups', "inside the member's own data"],
   ['--backup-dir=', 'needs --backup-dir'],
 ])('%s is refused', (flag, text) => {

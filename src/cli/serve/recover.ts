@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { looksLikeUrl } from '../../core/base/check-options.ts';
 import { KontikiError } from '../../core/base/errors.ts';
 import type { MemberProof } from '../../core/replica/peer-options.ts';
 import { DATABASE_DIR } from '../../core/storage/set-aside.ts';
@@ -48,6 +49,8 @@ export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
       return flags.acceptDataLoss;
     };
     const { dataDir, name, backupDir, peerAutoTls, acceptSecondCluster } = flags;
+    if (looksLikeUrl(backupDir ?? ''))
+      throw usageError("--backup-dir must be a directory's path, not a URL.");
     const settings = {
       proof: peerCredentialsOf(flags),
       name,

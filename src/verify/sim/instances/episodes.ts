@@ -63,6 +63,11 @@ function strike(platform: Platform, chance: Prng): void {
   platform.start();
 }
 
+/** While the journal takes no writes, no voter is replaced. A successor may have to take over, and must lose nothing. */
+function allowForOutage({ parts: { checkpoints, watch } }: Platform): void {
+  if (checkpoints?.journal && checkpoints.fault !== null) watch.expectedFailure ??= 'takeover';
+}
+
 /** Any number of instances is told to stop at once. */
 async function scale(platform: Platform, chance: Prng): Promise<void> {
   platform.start(Math.max(0, chance.between(4, 9) - platform.pods.length));
@@ -77,6 +82,11 @@ async function scale(platform: Platform, chance: Prng): Promise<void> {
  * exit.
  */
 async function rollOut(platform: Platform, chance: Prng): Promise<void> {
+  const { world, checkpoints, lease } = platform.parts;
+  allowForOutage(platform);
+  // No instance becomes ready while the store is down.
+  if (lease === 'required' && checkpoints!.fault !== null)
+    world.after(chance.below(5 * LEASE_MS) * 1000, 'check', null, () => checkpoints!.heal());
   const old = chance.shuffle(platform.pods);
   const surge = chance.pick([1, 2, old.length]);
   // A Deployment rounds its 25 % down, so it never stops its only pod first.
@@ -92,6 +102,7 @@ async function rollOut(platform: Platform, chance: Prng): Promise<void> {
 
 /** Kills a minority of the voters at once, or one voter after another. */
 async function vanish(platform: Platform, chance: Prng): Promise<void> {
+  allowForOutage(platform);
   const bearable = platform.voters.length - majority(platform.voters.length);
   for (const count of bearable > 1 && chance.chance(0.5) ? [1, 1, 1] : [bearable]) {
     for (const pod of chance.shuffle(platform.voters).slice(0, count)) pod.kill();

@@ -17,6 +17,8 @@ export default defineConfig({
   test: {
     include: ['src/**/*.test.ts', 'test/**/*.test.ts'],
     testTimeout: 60_000,
+    // The cache would serve a file as it was with another bug, or with none.
+    fsModuleCache: false,
     reporters: [['json', { stdout: true }]],
   },
 });

@@ -250,7 +250,9 @@ describe.runIf(hasPrograms)('with a store', OPTIONS, () => {
       const next = await service.at(0);
       await next.msUntil('ready');
       expect(await service.lostWrites(next)).toEqual([]);
-      onQuietMachine(() => expect(pauseMs).toBeLessThanOrEqual(BOUND_MS.storeDown));
+      // PgBouncer tries a failed login again only after server_login_retry, which is 15 s.
+      const boundMs = BOUND_MS.storeDown + (kind === 'PgBouncer' ? 15_000 - 12_000 : 0);
+      onQuietMachine(() => expect(pauseMs).toBeLessThanOrEqual(boundMs));
     });
   });
 

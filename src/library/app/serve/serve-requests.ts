@@ -10,7 +10,7 @@ export type { ServeOptions };
 let served: { readonly node: object; readonly started: Promise<void> } | null = null;
 
 /**
- * Answers the probes on this process's HTTP servers, and with sqliteDatabase() runs each request within withRequest(). On
+ * Answers the probes on this process's HTTP servers, and with sqliteDatabase() refuses new requests under overload. On
  * SIGTERM or SIGINT the requests finish before the node closes, and a node that fails ends the process. A second call for
  * the same node has no effect.
  *

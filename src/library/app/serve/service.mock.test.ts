@@ -5,10 +5,10 @@ import { createServer, request } from 'node:http';
 import http2 from 'node:http2';
 import { type AddressInfo, connect, type Server } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { devCluster } from '../../entry/index.ts';
 import { currentRequest } from '../../sqlite/drivers/with-request.ts';
-import { sqliteDatabase } from '../../sqlite/index.ts';
+import { database, sqliteDatabase, withRequest } from '../../sqlite/index.ts';
 import { Service, settingsOf } from './service.ts';
 
 const cluster = await devCluster(1, { machine: () => sqliteDatabase() });
@@ -33,6 +33,26 @@ test('the listeners for the body of a request run in its scope', async () => {
   const [response] = await once(sent, 'response');
   sent.end('late');
   expect(await text(response)).toBe('true');
+});
+
+test('each read of a request is linearizable, unless the program calls withRequest()', async () => {
+  const node = cluster.nodes[0]!;
+  await node.ready;
+  const spy = vi.spyOn(node, 'read');
+  onTestFinished(() => spy.mockRestore());
+  const barriersOfPage = async () => {
+    spy.mockClear();
+    for (let i = 0; i < 10; i++) await database(node).get('SELECT 1');
+    return spy.mock.calls.length;
+  };
+  const server = createServer(async (_, response) =>
+    response.end(JSON.stringify([await barriersOfPage(), await withRequest(node, barriersOfPage)])),
+  );
+  const sent = request({ host: '127.0.0.1', port: await portOf(server), agent: false }).end();
+  const [response] = await once(sent, 'response');
+  const [byDefault, within] = JSON.parse(await text(response));
+  expect(byDefault).toBe(10);
+  expect(within).toBeLessThan(10);
 });
 
 test.each(['request', 'stream'])('a listener for %s of HTTP/2 has a scope', async event => {

@@ -1,4 +1,4 @@
-// The reads of one web request. A linearizable read brings the node up to date, and those that directly follow it are local:
+// The reads of one web request. A linearizable read brings the node up to date, and those that directly follow it may be local:
 // the node's state only moves forward, and has each of the request's writes before that is acknowledged.
 //
 // An overloaded node refuses a request only before it has had a result or begun a write, so that no work is left half done.
@@ -25,8 +25,18 @@ interface Admission {
   timeoutMs: number;
 }
 
+interface ScopeOptions<M extends AnyStateMachine> {
+  readonly timeoutMs?: number | undefined;
+  /** The enclosing scope. Without a timeout of its own, the new scope continues that request. */
+  readonly outer?: RequestScope<M> | undefined;
+  /** No read is local. */
+  readonly isLinearizable?: boolean;
+}
+
 export class RequestScope<M extends AnyStateMachine> {
   readonly node: KontikiNode<M>;
+  readonly outermost: object;
+  readonly #isLinearizable: boolean;
   readonly #writer: Writer;
   readonly #clock: Clock;
   readonly #epoch: number;
@@ -43,13 +53,17 @@ export class RequestScope<M extends AnyStateMachine> {
   #task: Task | null = null;
   #resultAt = 0;
 
-  /** @param outer The enclosing scope. Without a timeout of its own, the new scope continues that request. */
-  constructor(node: KontikiNode<M>, timeoutMs?: number, outer?: RequestScope<M>) {
+  constructor(
+    node: KontikiNode<M>,
+    { timeoutMs, outer, isLinearizable = false }: ScopeOptions<M> = {},
+  ) {
     this.#admission =
       timeoutMs === undefined && outer !== undefined
         ? outer.#admission
         : { isAccepted: false, timeoutMs: timeoutMs ?? Infinity };
     this.node = node;
+    this.outermost = outer?.outermost ?? this;
+    this.#isLinearizable = isLinearizable;
     this.#writer = writerOf(node)!;
     this.#clock = node.inspector.clock;
     this.#epoch = this.#writer.scopeEpoch;
@@ -63,7 +77,7 @@ export class RequestScope<M extends AnyStateMachine> {
     if (!this.#isValid)
       return this.#follow(results.read(reader, query, { barriers, writes, timeoutMs }));
     // A queue or a loader makes the reads of newer requests in this scope.
-    if (this.#followsResult && results.coversAllRequests) return this.node.localRead(query);
+    if (!this.#isLinearizable && this.#followsResult && results.coversAllRequests) return this.node.localRead(query);
     return this.#follow(results.read(reader, query, this.#owner));
   }
 

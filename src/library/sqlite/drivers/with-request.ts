@@ -8,6 +8,7 @@ import {
   invalid,
 } from '../../../core/base/check-options.ts';
 import { RequestScope } from '../../node/runtime/request-scope.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
 import type { SqliteDatabase } from '../machine/sqlite-database.ts';
 import { outsideMigration } from './migrator.ts';
@@ -42,7 +43,7 @@ export function withRequest<T>(node: SqlNode, callback: () => T, options: Reques
   checkBoolean('deferredBegin', deferredBegin);
   if (timeoutMs !== undefined) checkNumber('timeoutMs', timeoutMs, timeoutMs > 0, 'positive');
   if (!('pickNode' in node)) {
-    const scope = new RequestScope(node, timeoutMs, current.getStore());
+    const scope = new RequestScope(node, { timeoutMs, outer: current.getStore() });
     if (deferredBegin !== undefined) deferredBegins.set(scope, deferredBegin);
     return current.run(scope, outsideMigration<T>, callback);
   }
@@ -50,6 +51,21 @@ export function withRequest<T>(node: SqlNode, callback: () => T, options: Reques
   // The calls of a devCluster() may go to any node.
   for (const { results } of writers) results.requestBegins();
   return writers.length === 0 ? callback() : withRequest(node.pickNode(), callback, options);
+}
+
+/** Runs the callback as a new request with the overload control of withRequest(). All its reads are linearizable. */
+export function withLinearizableRequest(
+  node: KontikiNode<SqliteDatabase>,
+  callback: () => void,
+  timeoutMs: number,
+): void {
+  const scope = new RequestScope(node, { timeoutMs, isLinearizable: true });
+  current.run(scope, outsideMigration, callback);
+}
+
+/** Identifies the running request, also within a nested withRequest(). */
+export function outermostRequest(): object | undefined {
+  return current.getStore()?.outermost;
 }
 
 export function currentRequest(): object | undefined {

@@ -5,7 +5,7 @@ import { invalid } from '../../../core/base/check-options.ts';
 import type { Clock } from '../../../core/base/clock.ts';
 import type { TransactionOptions } from '../../node/transactions/request.ts';
 import type { SqlParameters } from '../database.ts';
-import { type Query, queryOf, type Result } from '../engine/query.ts';
+import { hasKeysOff, type Query, queryOf, type Result } from '../engine/query.ts';
 import type { SqlDraft } from '../machine/drafts.ts';
 import { statementsOf, withoutBoundaries } from '../sql/statements.ts';
 import { checkedDriverOptions, type SqlDriverOptions } from './driver-options.ts';
@@ -196,7 +196,7 @@ function countsOf({ changes, lastInsertRowid }: Result): RunResult {
 
 export function executeIn(scope: Scope, query: Query): Promise<Result> {
   const run = (draft: SqlDraft) => draft.execute(query);
-  return query.kind === 'keysOff' || query.keys === 'off' ? scope.useAlone(run) : scope.use(run);
+  return query.kind === 'keysOff' || hasKeysOff(query) ? scope.useAlone(run) : scope.use(run);
 }
 
 export class TransactionClient extends Client {

@@ -23,12 +23,19 @@ export interface Query {
   readonly isDescription?: boolean | undefined;
   /** Only for rows of arrays. */
   readonly budget?: Budget | undefined;
-  /** A session's foreign_keys. `off` allows rows without a parent, and `on` refuses a DROP TABLE that cascades. */
-  readonly keys?: 'on' | 'off' | undefined;
+  /**
+   * A session's foreign_keys. `on` refuses a DROP TABLE that cascades. `unchecked` is `off` for a statement outside a
+   * transaction, which may leave rows without a parent unless a migrator sends it.
+   */
+  readonly keys?: 'on' | 'off' | 'unchecked' | undefined;
   /** Set if the session has PRAGMA legacy_alter_table on. */
   readonly hasLegacyAlter?: boolean | undefined;
   /** For a statement that is repeated: its count at the first run. Only `changes` of the result is then needed. */
   readonly expected?: number;
+}
+
+export function hasKeysOff({ keys }: Query): boolean {
+  return keys === 'off' || keys === 'unchecked';
 }
 
 export interface Budget {

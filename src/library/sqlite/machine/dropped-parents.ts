@@ -3,13 +3,10 @@
 import { invalid } from '../../../core/base/check-options.ts';
 import type { Connection } from '../engine/connection.ts';
 import { outlineOf, quoted, tokensOf, trimStart, unquoted } from '../sql/tokens.ts';
-import { count, firstValue, KEYS_TO, type Key } from './key-actions.ts';
+import { type Columns, count, firstValue, hasTable, keysTo } from './key-actions.ts';
 
 /** Bounds the memory. A rebuild that brings back none of these parents gets only the warning. */
 const PARENTS_MAX = 100_000;
-
-/** The columns of one foreign key. */
-type Columns = readonly [Key, ...Key[]];
 
 interface Cascade {
   readonly columns: Columns;
@@ -45,7 +42,7 @@ export class DroppedParents {
    */
   check(connection: Connection, statements: Iterable<string>): string | null {
     const cascades = this.#cascades.filter(
-      ({ columns: [{ child }], isChildDropped }) => !isChildDropped || exists(connection, child),
+      ({ columns: [{ child }], isChildDropped }) => !isChildDropped || hasTable(connection, child),
     );
     if (cascades.length === 0) return null;
     const renamed = new Set([...statements].map(newNameIn));
@@ -70,16 +67,6 @@ function textOf({ columns: [{ parent, child }] }: Cascade): string {
 function lossOf({ columns: [{ parent, child, deletes }], affectedRows }: Cascade): string {
   const rows = affectedRows === 1 ? '1 child row' : `${affectedRows} child rows`;
   return `DROP TABLE ${parent} has ${deletes ? 'deleted' : 'changed'} ${rows} of ${child}`;
-}
-
-function keysTo(connection: Connection, table: string): Columns[] {
-  const all = connection.own(KEYS_TO).all(table) as unknown as Key[];
-  const keys = new Map<string, Columns>();
-  for (const column of all) {
-    const name = `${column.id} ${column.child}`;
-    keys.set(name, [column, ...(keys.get(name) ?? [])]);
-  }
-  return [...keys.values()];
 }
 
 function cascadeOf(connection: Connection, columns: Columns): Cascade | null {
@@ -124,10 +111,6 @@ function parentKeyOf(columns: Columns): string {
 
 function countChildren(connection: Connection, [{ child, childColumn }]: Columns): number {
   return count(connection, `SELECT count(${quoted(childColumn)}) AS n FROM ${quoted(child)}`);
-}
-
-function exists(connection: Connection, table: string): boolean {
-  return count(connection, 'SELECT 1 AS n FROM pragma_table_info(?)', table) > 0;
 }
 
 /** In lower case; null unless the statement renames a table. */

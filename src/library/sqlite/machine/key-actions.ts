@@ -11,7 +11,7 @@ import { sqlite } from '../native.ts';
 import { keywordsIn, quoted } from '../sql/tokens.ts';
 import { runStep } from './recording.ts';
 
-export const KEYS_TO = `SELECT t.name AS child, k.id, k."from" AS childColumn, ?1 AS parent,
+const KEYS_TO = `SELECT t.name AS child, k.id, k."from" AS childColumn, ?1 AS parent,
     coalesce(k."to", (SELECT name FROM pragma_table_info(?1) WHERE pk = k.seq + 1), '') AS parentColumn,
     k.on_delete NOT IN ('NO ACTION', 'RESTRICT') AS onDelete, k.on_update NOT IN ('NO ACTION', 'RESTRICT') AS onUpdate,
     k.on_delete = 'CASCADE' AS deletes
@@ -22,10 +22,13 @@ const ORPHANS = `SELECT "rowid" || ' ' || fkid AS name FROM pragma_foreign_key_c
 const LIST_ORPHANS = `SELECT json_group_array(name) AS n FROM (${ORPHANS})`;
 const HAS_NEW_ORPHAN = `SELECT 1 AS n FROM (${ORPHANS})
   WHERE name IS NULL OR name NOT IN (SELECT value FROM json_each(?3))`;
-const REPLACES = /\b((OR|CONFLICT)\s+REPLACE|REPLACE\s+INTO)\b/i;
+export const REPLACES = /\b((OR|CONFLICT)\s+REPLACE|REPLACE\s+INTO)\b/i;
 
 export type Key = Record<'child' | 'childColumn' | 'parent' | 'parentColumn', string> &
   Record<'id' | 'onDelete' | 'onUpdate' | 'deletes', number>;
+
+/** The columns of one foreign key. */
+export type Columns = readonly [Key, ...Key[]];
 
 export class MissedActions {
   /** The positions of the steps that are meant to run with keys. */
@@ -87,6 +90,20 @@ function watchesFor(connection: Connection, sql: string): Watch[] {
       (replaces && rows() - rowsBefore < (has(SQLITE_INSERT) ? changes : 0));
     return (changes: number) => mayReuseKey(changes) || hasNewOrphan();
   });
+}
+
+export function keysTo(connection: Connection, table: string): Columns[] {
+  const all = connection.own(KEYS_TO).all(table) as unknown as Key[];
+  const keys = new Map<string, Columns>();
+  for (const column of all) {
+    const name = `${column.id} ${column.child}`;
+    keys.set(name, [column, ...(keys.get(name) ?? [])]);
+  }
+  return [...keys.values()];
+}
+
+export function hasTable(connection: Connection, table: string): boolean {
+  return count(connection, 'SELECT 1 AS n FROM pragma_table_info(?)', table) > 0;
 }
 
 /** Returns 0 for a table that is gone, or a key that can't be checked. */

@@ -21,7 +21,7 @@ import {
 } from '../../node/machine/object-machine.ts';
 import { migrationBytes, STEP_BYTES_MAX } from '../../node/tables/schema-table.ts';
 import type { Database } from '../database.ts';
-import { checkOrphans, orphansIn } from '../engine/foreign-keys.ts';
+import { firstOrphanIn, orphansError } from '../engine/foreign-keys.ts';
 import type { FunctionContext } from '../engine/functions.ts';
 import { resultCodeOf, SQLITE_ERROR, sqlite } from '../native.ts';
 import { excerptOf } from '../sql/excerpt.ts';
@@ -215,7 +215,8 @@ function rebuild(database: OpenDatabase, script: string, context: FunctionContex
   const ownKinds = ['boundary', 'keysOff', 'keysOn', 'deferKeys', 'endDeferral'];
   for (const sql of statementsOf(script))
     if (!ownKinds.includes(kindOf(sql))) database.writable.exec(sql);
-  checkOrphans(database.statement(context, orphansIn), []);
+  const orphan = database.statement(context, firstOrphanIn);
+  if (orphan !== undefined) throw orphansError(orphan.table, orphan.parent);
 }
 
 /** Runs the next migration on an empty database, so that a mistake shows before the node starts. */

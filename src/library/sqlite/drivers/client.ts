@@ -32,6 +32,8 @@ export interface ClientSettings extends SqlDriverOptions {
   readonly signal?: AbortSignal;
   /** True if the caller is on a socket. A read that may take long then runs in a child process. */
   readonly isRemote?: boolean;
+  /** True if the code of a transaction runs outside its callback, so that its writes on other clients can't be refused. */
+  readonly mayWriteBeside?: boolean;
   /** Returns the reads of the transaction that a remote caller is beginning, as far as they are known. */
   readonly upcomingReads?: () => UpcomingReads | null;
 }

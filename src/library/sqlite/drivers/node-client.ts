@@ -26,11 +26,13 @@ import { ReadTransaction } from './read-transaction.ts';
 import { REPORT_TIMEOUT_MS, type ReportLimits, withinLimits } from './report-limits.ts';
 import { runningTask } from './running-task.ts';
 import { nodeOf, type Scope, type SqlClient, type SqlNode, type SqlSource } from './sql-client.ts';
-import { requestScopeOf } from './with-request.ts';
+import { outermostRequest, requestScopeOf } from './with-request.ts';
 
 const RETRY_MS = 50;
 const PROCESS_ATTEMPTS = 5;
 const BEGIN = { sql: 'BEGIN' };
+/** The callers on sockets count as one request, because a transaction of theirs spans several. */
+const REMOTE = {};
 
 /** Returns the database of a node whose `machine` is sqliteDatabase(). Reads are linearizable, and a single write is a transaction. */
 export function database(source: SqlSource): SqlClient {
@@ -174,6 +176,7 @@ class NodeClient extends Client {
           options,
           origin,
         ),
+      this.settings.mayWriteBeside,
     );
   }
 
@@ -260,14 +263,17 @@ class NodeClient extends Client {
       writer: Pick<Writer<SqlDraft>, 'run' | 'runStatements'>,
       endWait: () => void,
     ) => Promise<T>,
+    mayWriteBeside = false,
   ): Promise<T> {
     if (this.isInCallback) throw inCallbackError();
     const node = nodeOf(this.#source);
     const writer = writerOf<SqlDraft>(node)!;
     taskOfLastWrite = runningTask();
     const { migrator } = this;
+    const request = this.settings.isRemote ? REMOTE : outermostRequest();
+    const write = { nameOf, request, mayWriteBeside: mayWriteBeside && migrator === null };
     return (requestScopeOf(node) ?? writer.results).write(() =>
-      writer.waitingWrites.track(nameOf, endWait => run(migrator ?? writer, endWait)),
+      writer.waitingWrites.track(write, endWait => run(migrator ?? writer, endWait)),
     );
   }
 }

@@ -2,6 +2,7 @@
 
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { writerOf } from '../../../../src/library/node/transactions/writer.ts';
 import {
   database,
   prismaAdapter,
@@ -19,6 +20,10 @@ interface Driver {
 type Connect = (...args: Parameters<typeof sqlite3Driver>) => Promise<Driver>;
 
 const ADD = 'INSERT INTO items VALUES (1)';
+
+/** Prisma's adapter has the outcome in its error's `cause`. */
+const outcomeIn = (error: { outcome?: string; cause?: { outcome?: string } }) =>
+  String(error.outcome ?? error.cause?.outcome);
 
 const sqlite3: Connect = async (...args) => {
   const { Database } = sqlite3Driver(...args);
@@ -117,6 +122,38 @@ describe.each(Object.entries({ sqlite3, prisma }))('%s', (_, connect) => {
     expect(error).toContain(named);
   });
 
+  test.each(['times out', 'loses the lock'])(
+    'a transaction that %s takes the writes with it that may be its own',
+    async fate => {
+      const { cluster, node, db, within, pause, count } = await open(connect, 1000);
+      const outcomeOf = () => db.run(ADD).then(() => 'applied', outcomeIn);
+      const outcomes: Promise<string>[] = [];
+      const other = withRequest(node, () => pause(200).then(outcomeOf));
+      const unknown = pause(200).then(outcomeOf);
+      if (fate !== 'times out') void pause(300).then(() => writerOf(node)!.restored());
+      const transfer = async () => {
+        outcomes.push(outcomeOf());
+        await pause(50);
+        outcomes.push(outcomeOf(), withRequest(node, outcomeOf));
+        await Promise.all(outcomes);
+      };
+      await cluster.run(withRequest(node, () => within(transfer)));
+      expect(await cluster.run(Promise.all([...outcomes, unknown, other]))).toEqual([
+        ...Array(4).fill('not-applied'),
+        'applied',
+      ]);
+      expect(await count()).toBe(1);
+    },
+  );
+
+  test('a transaction that times out spares a write that was called before it began', async () => {
+    const { cluster, node, within, pause, count } = await open(connect, 1000);
+    const first = database(node).transaction(() => pause(100));
+    const earlier = pause(50).then(() => database(node).run(ADD));
+    await cluster.run(Promise.all([first, within(() => pause(2000)), earlier]));
+    expect(await count()).toBe(1);
+  });
+
   test('the outer client commits a write that the transaction does not await', async () => {
     const { cluster, db, within, pause, count } = await open(connect);
     let write!: Promise<unknown>;
@@ -127,6 +164,14 @@ describe.each(Object.entries({ sqlite3, prisma }))('%s', (_, connect) => {
     await cluster.run(slow.then(() => write));
     expect(await count()).toBe(1);
   });
+});
+
+test("a write after a pause also fails at Prisma's own time limit", async () => {
+  const { cluster, db, within, pause, count } = await open(prisma, 8000);
+  const write = () => pause(50).then(() => db.run(ADD));
+  const ended = within(tx => Promise.all([write(), pause(5000).then(tx.rollback)]));
+  expect(await cluster.run(ended)).toContain('may belong to it');
+  expect(await count()).toBe(0);
 });
 
 test("an awaited write also fails at Prisma's own time limit", async () => {

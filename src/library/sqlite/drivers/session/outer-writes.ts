@@ -59,7 +59,7 @@ export function afterTransaction(
     void ended.then(resolve, timedOut).then(() => timer.cancel());
   });
   return writerOf(nodeOf(source))!.waitingWrites.track(
-    () => excerptOf(sql),
+    { nameOf: () => excerptOf(sql) },
     () => turn,
   );
 }

@@ -16,16 +16,12 @@ import type { BackupSettings } from '../../../src/library/node/backups/options.t
 import { SharedStates } from '../../../src/library/node/machine/dev-checks.ts';
 import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
 import { SpentKeys } from '../../../src/library/node/tables/spent-keys.ts';
-import {
-  database,
-  libsqlClient,
-  sqliteDatabase,
-  sqliteMachine,
-} from '../../../src/library/sqlite/index.ts';
+import { database, sqliteDatabase, sqliteMachine } from '../../../src/library/sqlite/index.ts';
 import { certificateProblems, volumeProblems } from '../../../src/shared/health/resources.ts';
 import { samplesOf } from '../../compat/docs/pages.ts';
 import { JournaledService, LeasedService } from '../../library/instances/leased-service.ts';
 import { Service } from '../../library/instances/virtual-service.ts';
+import { connectionClient } from '../../library/sqlite/connection-client.ts';
 import { Ledger, OtherAnswer } from '../../support/ledgers.ts';
 import { MemoryBackups } from '../../support/memory-backups.ts';
 import { type Counter, NodeCluster, type Start } from '../../support/node-cluster.ts';
@@ -325,7 +321,7 @@ test('a transaction without its ROLLBACK, and one that waits for a long one', as
   await start(...ALL);
   const all = await nodes();
   await observer.finds(all, 'healthy');
-  const client = libsqlClient(all[0] as never);
+  const client = connectionClient(all[0] as never);
   await cluster.run(client.execute('BEGIN'));
   await observer.finds(all, 'degraded ROLLBACK_MISSING');
   await cluster.run(client.execute('ROLLBACK'));

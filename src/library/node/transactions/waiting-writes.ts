@@ -12,6 +12,7 @@ export interface Write {
   nameOf(): string;
   /** Identifies the request that makes the write, if that is known. */
   readonly request?: object | undefined;
+  readonly isRemote?: boolean;
   /** Set for a transaction whose code may write beside it unnoticed. */
   readonly mayWriteBeside?: boolean;
 }
@@ -37,12 +38,14 @@ export class WaitingWrites {
     return result;
   }
 
-  /** Fails the writes that were called during the open transaction, except those of other requests. */
+  /** Fails the writes that were called during the open transaction, except those of other requests and processes. */
   failBeside(cause: KontikiError): void {
     if (!this.#open?.write.mayWriteBeside) return;
     const { write: own, called } = this.#open;
     for (const [write, position] of this.#writes) {
-      const isOfOther = own.request && write.request && own.request !== write.request;
+      const isOfOther =
+        own.isRemote !== write.isRemote ||
+        (own.request && write.request && own.request !== write.request);
       if (position >= called && !isOfOther) this.#failures.set(write, besideError(cause));
     }
   }

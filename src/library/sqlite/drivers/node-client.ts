@@ -31,8 +31,6 @@ import { outermostRequest, requestScopeOf } from './with-request.ts';
 const RETRY_MS = 50;
 const PROCESS_ATTEMPTS = 5;
 const BEGIN = { sql: 'BEGIN' };
-/** The callers on sockets count as one request, because a transaction of theirs spans several. */
-const REMOTE = {};
 
 /** Returns the database of a node whose `machine` is sqliteDatabase(). Reads are linearizable, and a single write is a transaction. */
 export function database(source: SqlSource): SqlClient {
@@ -270,8 +268,15 @@ class NodeClient extends Client {
     const writer = writerOf<SqlDraft>(node)!;
     taskOfLastWrite = runningTask();
     const { migrator } = this;
-    const request = this.settings.isRemote ? REMOTE : outermostRequest();
-    const write = { nameOf, request, mayWriteBeside: mayWriteBeside && migrator === null };
+    const { isRemote = false } = this.settings;
+    // The transaction of a remote caller spans several requests.
+    const request = isRemote ? undefined : outermostRequest();
+    const write = {
+      nameOf,
+      request,
+      isRemote,
+      mayWriteBeside: mayWriteBeside && migrator === null,
+    };
     return (requestScopeOf(node) ?? writer.results).write(() =>
       writer.waitingWrites.track(write, endWait => run(migrator ?? writer, endWait)),
     );

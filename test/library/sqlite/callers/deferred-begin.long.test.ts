@@ -5,11 +5,11 @@ import { pause } from '../../../../src/core/base/clock.ts';
 import {
   database,
   type LibsqlClient,
-  libsqlClient,
   sqlite3Driver,
   withMigrationLock,
   withRequest,
 } from '../../../../src/library/sqlite/index.ts';
+import { connectionClient } from '../connection-client.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 
 const BALANCE = 'SELECT balance FROM accounts WHERE id = 1';
@@ -24,7 +24,7 @@ async function open(options: object = { deferredBegin: true }) {
     other.exec(`CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance); CREATE TABLE log (text);
       INSERT INTO accounts VALUES (1, 10), (2, 20)`),
   );
-  const client = libsqlClient(node, options);
+  const client = connectionClient(node, options);
   const send = (sql: string, on: Pick<LibsqlClient, 'execute'> = client) => run(on.execute(sql));
   /** Whether another node's write has to wait, as it does for the write lock. */
   const blocksOthers = async (): Promise<boolean> => {

@@ -4,8 +4,9 @@ import { describe, expect, test, vi } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
 import { ResultQueue } from '../../../../src/library/node/transactions/result-queue.ts';
 import { writerOf } from '../../../../src/library/node/transactions/writer.ts';
-import { database, libsqlClient, withRequest } from '../../../../src/library/sqlite/index.ts';
+import { database, withRequest } from '../../../../src/library/sqlite/index.ts';
 import { VirtualClock } from '../../../../src/verify/testing/virtual-clock.ts';
+import { connectionClient } from '../connection-client.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 
 const INSERT = 'INSERT INTO t VALUES (1)';
@@ -49,7 +50,7 @@ describe('results', () => {
     'results within the transaction of a %s do not wait for pages',
     async kind => {
       const { node, db, pages, behindPages } = await serving();
-      const client = libsqlClient(node);
+      const client = connectionClient(node);
       const statements = async (write: () => Promise<unknown>) => {
         for (let i = 0; i < 2 * PAGES; i++) await write();
         await client.execute(SELECT);

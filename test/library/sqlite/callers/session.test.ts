@@ -45,7 +45,7 @@ class RecordingClient {
   abort: (error: Error) => void = () => {};
   readonly source = {
     read() {},
-    inspector: { clock: this.clock, warn: () => this.reports.push('overlap') },
+    inspector: { clock: this.clock },
     writer: { failedTransactions: { add: () => this.reports.push('failed') } },
   };
   #rowId = 0;
@@ -56,6 +56,10 @@ class RecordingClient {
     await new Promise(resolve => inOwnTask(this.clock, resolve));
     this.#runningNow -= 1;
     return this.#record(given);
+  }
+
+  with() {
+    return this;
   }
 
   unqueued() {
@@ -98,7 +102,8 @@ class RecordingClient {
   #record({ sql, keys, kind }: Query) {
     if (sql.includes('typo')) throw new Error('no such table');
     const word = Object.keys(SQL).find(name => SQL[name] === sql) ?? sql;
-    if (kind !== 'savepoint') this.calls.push(keys === 'off' ? `${word}!` : word);
+    if (kind !== 'savepoint')
+      this.calls.push(keys !== undefined && keys !== 'on' ? `${word}!` : word);
     return {
       changes: kind === 'change' ? 3 : 0,
       lastInsertRowid: word === 'write' ? ++this.#rowId : 0,
@@ -293,7 +298,7 @@ describe('a session', () => {
 
   test.each([
     ['COMMIT', 'ok'],
-    ['lock lost', 'ok'],
+    ['lock lost', 'TIMEOUT'],
     ['time out', 'TIMEOUT'],
   ])('a session tells a write that waits for its transaction of %s', async (end, code) => {
     const { session, play } = sessionWith();
@@ -360,10 +365,10 @@ describe('two callers of one connection', () => {
       'BEGIN, turn, turn, turn, write',
       'turn, turn, turn, turn, as holder',
       '[ write read',
-      'unqueued,overlap',
+      'unqueued',
     ],
     ['off, write, on, read', 'write', 'write! write read', ''],
-    ['BEGIN, wait, COMMIT', 'write, write', '[ write write ]', 'overlap'],
+    ['BEGIN, wait, COMMIT', 'write, write', '[ write write ]', ''],
     ['BEGIN, wait, write + write, COMMIT', 'wait', '[ write write ]', ''],
     ['BEGIN, age, write, write, COMMIT', 'read', '[ write write ] read', ''],
     ['off, age, write, write, write', 'read', 'write! read write! write!', ''],
@@ -400,30 +405,11 @@ describe('two callers of one connection', () => {
     await clock.advance(10);
     expect([client.calls.join(' '), client.reports.join(), ended]).toEqual([calls, reports, 2]);
   });
-
-  test.each([
-    ['a node', {}, ['overlap']],
-    ['a devCluster()', {}, ['overlap']],
-    ['a pool', { isPooled: true }, []],
-  ])(
-    'two callers of one connection that meet in a transaction are reported, unless it is pooled: %s',
-    async (of, options, reports) => {
-      const client = new RecordingClient();
-      const node = client.source;
-      if (of === 'a devCluster()')
-        Object.assign(client, { source: { read() {}, nodes: [node], pickNode: () => node } });
-      const shared = new SharedConnection(client as never, options);
-      for (const word of ['BEGIN', 'write'])
-        inOwnTask(client.clock, () => shared.write(query(word), null));
-      await client.clock.settle();
-      expect(client.reports).toEqual(reports);
-    },
-  );
 });
 
 test('the result of an independent call stays in the task in which the node has delivered it', async () => {
   const client = new RecordingClient();
-  const callers = new Callers(new Session(client as never), client.clock, () => {});
+  const callers = new Callers(new Session(client as never), client.clock, () => true);
   const call = () => new Promise(resolve => inOwnTask(client.clock, resolve));
   const task = await callers.run(callers.current, 'read', call);
   expect(currentTask()).toBe(task);
@@ -432,7 +418,7 @@ test('the result of an independent call stays in the task in which the node has 
 describe('the callers that wait for a connection', () => {
   test('a caller that has read beside the reservation of another still waits with its write', async () => {
     const client = new RecordingClient();
-    const callers = new Callers(new Session(client as never), client.clock, () => {});
+    const callers = new Callers(new Session(client as never), client.clock, () => true);
     const run = (access: Access) =>
       callers.run(callers.current, access, async () => client.calls.push(access));
     inOwnTask(client.clock, () =>
@@ -447,7 +433,7 @@ describe('the callers that wait for a connection', () => {
 
   test('the callers that wait for a connection may be 10,000, each with any number of calls', async () => {
     const client = new RecordingClient();
-    const callers = new Callers(new Session(client as never), client.clock, () => {});
+    const callers = new Callers(new Session(client as never), client.clock, () => true);
     const all = Array.from({ length: 10_002 }, () => ({
       task: {},
       counters: null,

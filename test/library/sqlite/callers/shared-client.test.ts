@@ -1,8 +1,17 @@
 // The callers of one libsqlClient(), and the ends of failed transactions. In virtual time.
 
-import { describe, expect, test, vi } from 'vitest';
+import { promisify } from 'node:util';
+import { describe, expect, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
-import { database, libsqlClient, withRequest } from '../../../../src/library/sqlite/index.ts';
+import {
+  database,
+  libsqlClient,
+  prismaAdapter,
+  sqlite3Driver,
+  withMigrationLock,
+  withRequest,
+} from '../../../../src/library/sqlite/index.ts';
+import { connectionClient } from '../connection-client.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 
 const ADD = 'INSERT INTO t DEFAULT VALUES';
@@ -13,7 +22,7 @@ async function setUp(messageMs = 1) {
   const { clock, cluster, run } = await virtualCluster(messageMs);
   const node = await run(cluster.leader());
   const db = database(node);
-  const client = libsqlClient(node);
+  const client = connectionClient(node);
   await run(db.run('CREATE TABLE t (id INTEGER PRIMARY KEY, parent REFERENCES t)'));
   /** One caller, who begins in a task of its own. */
   const caller = async (...texts: string[]) => {
@@ -27,25 +36,55 @@ async function setUp(messageMs = 1) {
 
 describe('a shared client', () => {
   test('a shared client keeps the transaction and the counters of a script across other waits', async () => {
-    const { clock, node, run, db, caller, send } = await setUp();
-    const warn = vi.spyOn(node.inspector, 'warn');
+    const { clock, run, db, caller, send } = await setUp();
     const child = 'INSERT INTO t (parent) VALUES (last_insert_rowid())';
     for (const text of [ADD, 'BEGIN', child, child, 'COMMIT']) await send(text);
-    expect(warn).not.toHaveBeenCalled();
     // The node gives up its idle lock, so the next calls overlap.
     await clock.advance(1000);
     await run(Promise.all(['BEGIN', ADD, 'ROLLBACK'].map(text => caller(text))));
     expect(await run(db.values('SELECT parent FROM t'))).toEqual([[null], [1], [2]]);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('Use transaction()')]]);
   });
 
-  test('a shared client warns if another request joins an open transaction', async () => {
-    const { node, send } = await setUp();
-    const warn = vi.spyOn(node.inspector, 'warn');
-    await withRequest(node, () => send('BEGIN').then(() => send(ADD)));
-    expect(warn).not.toHaveBeenCalled();
-    await withRequest(node, () => send(ADD, 'ROLLBACK'));
-    expect(warn).toHaveBeenCalledOnce();
+  test.each(['BEGIN', ' begin immediate;', '/* a */ SAVEPOINT a'])(
+    'libsqlClient(), Prisma and Sequelize refuse %s, except from a migrator',
+    async sql => {
+      const { node, run, count } = await setUp();
+      const client = libsqlClient(node);
+      const prisma = await run(prismaAdapter(node).connect());
+      const connection = new (sqlite3Driver(node).Database)('any').run('PRAGMA FOREIGN_KEYS=ON');
+      const sequelize = promisify(connection.all.bind(connection)) as (
+        sql: string,
+      ) => Promise<unknown>;
+      for (const send of [
+        (sql: string) => client.execute(sql),
+        (sql: string) => prisma.executeRaw({ sql, args: [], argTypes: [] }),
+        sequelize,
+      ]) {
+        await expect(run<unknown>(send(sql))).rejects.toThrow('Use transaction()');
+        await run(
+          withMigrationLock(node, async () => {
+            for (const one of [sql, ADD, 'COMMIT']) await send(one);
+          }),
+        );
+      }
+      expect(await count()).toBe(3);
+    },
+  );
+
+  test("a connection of sqlite3Driver() refuses a write that would join another request's transaction", async () => {
+    const { clock, node, run, count } = await setUp();
+    const connection = new (sqlite3Driver(node).Database)('any');
+    const send = promisify(connection.all.bind(connection)) as (sql: string) => Promise<unknown>;
+    const first = withRequest(node, async () => {
+      await send('BEGIN');
+      await pause(clock, 200);
+      await withRequest(node, () => send(ADD));
+      await send('COMMIT');
+    });
+    const second = withRequest(node, () => pause(clock, 100).then(() => send(ADD)));
+    await expect(run(second)).rejects.toMatchObject({ code: 'LOCK_HELD', outcome: 'not-applied' });
+    await run(first);
+    expect(await count()).toBe(1);
   });
 
   test.each([0, 1])(

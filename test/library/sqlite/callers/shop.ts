@@ -5,12 +5,12 @@ import type { KontikiNode } from '../../../../src/library/entry/index.ts';
 import {
   database,
   type LibsqlClient,
-  libsqlClient,
   type SqlClient,
   type SqliteDatabase,
   withRequest,
 } from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
+import { connectionClient } from '../connection-client.ts';
 import { loader, outsideLock, workQueue } from './shared-work.ts';
 
 const SCHEMA = `
@@ -55,7 +55,7 @@ export class Shop {
     this.#locked = outsideLock(() => time.pause(0));
     this.#replicas = nodes.map(node => {
       const db = database(node);
-      const client = libsqlClient(node);
+      const client = connectionClient(node);
       const queued = workQueue(1);
       const plain = async () => Number((await db.values('SELECT version FROM counters'))[0]![0]);
       const stock = async () =>
@@ -202,6 +202,7 @@ export class Shop {
       await client[r.pick(['execute', 'executeMultiple'] as const)]('PRAGMA foreign_keys = OFF');
       const tx = r.chance(0.3) ? await client.transaction() : null;
       await (tx ?? client).execute(orphan);
+      await tx?.execute('DELETE FROM items WHERE parent = -1');
       await tx?.commit();
       await client.execute('PRAGMA foreign_keys = ON');
     },

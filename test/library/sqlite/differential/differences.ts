@@ -71,7 +71,18 @@ export const DIFFERENCES: readonly Difference[] = [
     ),
     'id: 811',
   ]),
-  ofSql('A `COMMIT` that fails for a deferred foreign key', [
+  ofSqlite3('A transaction with foreign keys off that leaves rows without a parent', [
+    `${sql('PRAGMA foreign_keys = OFF', 'BEGIN', 'INSERT INTO posts (author) VALUES (998)', 'COMMIT')}.finally(() => ${sql('PRAGMA foreign_keys = ON')})`,
+    'missing rows',
+  ]),
+  {
+    name: '`BEGIN` or `SAVEPOINT` as a query of Knex or Sequelize, outside a transaction or migration',
+    driver: 'sqlite3Driver()',
+    calls: Object.fromEntries(
+      ['knex', 'sequelize'].map(api => [api, [[sql('BEGIN', 'ROLLBACK'), 'Use transaction()']]]),
+    ),
+  },
+  ofSqlite3('A `COMMIT` that fails for a deferred foreign key', [
     `${sql('BEGIN', 'PRAGMA defer_foreign_keys = ON', 'INSERT INTO posts (author) VALUES (999)', 'COMMIT')}.catch(() => ${sql('SELECT count(*) AS n FROM posts WHERE author = 999')}).finally(() => ${sql('ROLLBACK')})`,
     'n: 0',
   ]),

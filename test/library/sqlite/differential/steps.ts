@@ -97,7 +97,13 @@ const RENAME = [
 export function programOf(r: Prng, length: number, { own, values }: Generator): string[] {
   const value = () => r.pick(values);
   const next = (): string[] => {
-    if (r.chance(0.5)) return [own(r, value)];
+    if (r.chance(0.5)) {
+      const call = own(r, value);
+      // Without foreign keys, a transaction could leave rows without a parent, which is a known difference.
+      return /\.transaction\(|BEGIN/.test(call)
+        ? [raw(['PRAGMA foreign_keys = ON']), call]
+        : [call];
+    }
     if (r.chance(0.5)) return [raw(r.pick([statement, query])(r, value))];
     const texts = r.pick([[r.pick(FAILING)], [`PRAGMA ${r.pick(PRAGMAS)}`], STORED, RENAME]);
     return texts.map(sql => raw([sql]));

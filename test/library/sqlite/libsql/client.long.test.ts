@@ -15,6 +15,7 @@ import {
 import { kontikiDialect } from '../../../../src/library/sqlite/kysely.ts';
 import { testCluster } from '../../../../src/verify/testing/index.ts';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
+import { connectionClient } from '../connection-client.ts';
 import { fileCluster, memoryCluster } from '../database.ts';
 import { REBUILD, SCHEMA } from './serve.ts';
 
@@ -25,7 +26,7 @@ async function virtual() {
   const cluster = await testCluster(3, { machine: () => sqliteDatabase(), logger: { warn() {} } });
   onTestFinished(() => cluster.close());
   const db = database(cluster);
-  const client = libsqlClient(cluster.node(1));
+  const client = connectionClient(cluster.node(1));
   await cluster.run(db.exec(SCHEMA));
   const count = async (table = 'users') =>
     (await cluster.run(db.all(`SELECT * FROM ${table}`))).length;
@@ -220,21 +221,6 @@ describe('the other drivers', { timeout: 60_000 }, () => {
     log.length = 0;
     await db.run('DROP TABLE users');
     expect(log.join()).toContain('rows of posts');
-  });
-
-  // A message can arrive between a result and the task that ends its caller's reservation.
-  test('a single caller that awaits a message between its statements is not warned of several', async () => {
-    const { cluster, log } = await memoryCluster(1);
-    const client = libsqlClient(cluster);
-    const { port1, port2 } = new MessageChannel();
-    const inserts = Array<string>(20).fill('INSERT INTO t VALUES (1)');
-    for (const sql of ['CREATE TABLE t (a)', 'BEGIN', ...inserts, 'COMMIT']) {
-      await client.execute(sql);
-      port1.postMessage('next');
-      await new Promise(received => port2.once('message', received));
-    }
-    port1.close();
-    expect(log.join()).not.toContain('several callers');
   });
 
   test('the other drivers give Kysely the codes and Buffers of better-sqlite3 on request', async () => {

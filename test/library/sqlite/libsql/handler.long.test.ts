@@ -4,7 +4,7 @@ import { createClient } from '@libsql/client';
 import express from 'express';
 import fastify, { type FastifyReply, type FastifyRequest } from 'fastify';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
+import { libsqlHandler, withRequest } from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { runHere } from '../../../cli/program.ts';
 import { memoryCluster } from '../database.ts';
@@ -102,13 +102,13 @@ describe('libsqlHandler()', { timeout: 60_000 }, () => {
   test('libsqlHandler() commits nothing of a stream that reaches another handler, and frees its lock', async () => {
     const { cluster, post, countPosts } = await open();
     const commit = {
-      baton: (await post(UNFINISHED)).baton,
+      baton: (await withRequest(cluster, () => post(UNFINISHED))).baton,
       requests: [execute('DELETE FROM users'), execute('COMMIT')],
     };
     expect((await post(commit, libsqlHandler(cluster, { token: TOKEN }))).code).toBe(
       'STREAM_EXPIRED',
     );
-    expect(await countPosts()).toBe(2);
+    expect(await withRequest(cluster, countPosts)).toBe(2);
     expect(await post(commit)).toMatchObject({
       results: Array(2).fill({ error: { code: 'TIMEOUT', outcome: 'not-applied' } }),
     });

@@ -93,12 +93,12 @@ describe('withMigrationLock() with a release', () => {
     const texts = [CREATE, 'DROP TABLE IF EXISTS old', 'PRAGMA user_version = 0', 'ANALYZE'];
     const restart = async () => {
       for (const sql of [...texts, 'PRAGMA foreign_keys = OFF']) await db.run(sql);
-      await db.run('INSERT INTO cards VALUES (1)');
+      await db.exec('INSERT INTO cards VALUES (7); UPDATE cards SET post = NULL');
       await db.exec('DROP TABLE posts; CREATE TABLE posts (title)');
       await db.exec('CREATE TABLE half (a); wrong').catch(() => {});
     };
     expect(await run(pausesWrites('v1', 1, restart))).toBe(false);
-    expect(await run(db.values('SELECT * FROM cards'))).toEqual([[1]]);
+    expect(await run(db.values('SELECT * FROM cards'))).toEqual([[null]]);
   });
 
   test.each([

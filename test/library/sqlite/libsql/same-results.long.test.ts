@@ -9,11 +9,12 @@ import {
   type ResultSet,
 } from '@libsql/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { libsqlClient, libsqlHandler } from '../../../../src/library/sqlite/index.ts';
+import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
 import { seedRange } from '../../../support/proof.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
+import { connectionClient } from '../connection-client.ts';
 import { memoryCluster } from '../database.ts';
 import { REBUILD, SCHEMA, serve, TOKEN } from './serve.ts';
 
@@ -141,7 +142,7 @@ test.each(seedsIn(seedRange({ ci: '1', proof: '1-5' })))(
     const [local, remote] = await Promise.all([memoryCluster(1), memoryCluster(seed % 5 ? 1 : 3)]);
     const url = await serve(libsqlHandler(remote.cluster, { token: TOKEN }));
     for (const client of [
-      libsqlClient(local.cluster, { intMode }),
+      connectionClient(local.cluster, { intMode }),
       createClient({ url, authToken: TOKEN, intMode }),
     ])
       for (const [i, line] of (await trace(client, seed)).entries())

@@ -35,7 +35,8 @@ export const CHECKS: readonly Check[] = [
         assert.deepEqual(await run('SELECT last_insert_rowid() AS id'), [{ id: 1 }]);
       };
       const single = knex({ ...db.client.config, pool: { min: 1, max: 1 } });
-      await reload(sql => single.raw(sql));
+      await assert.rejects(single.raw('BEGIN'), /Use transaction\\(\\)/);
+      await reload(sql => ['BEGIN', 'COMMIT'].includes(sql) || single.raw(sql));
       await runMigrations(node, () => reload(sql => db.raw(sql)));
       const connection = await db.client.acquireConnection();
       await reload(sql => db.raw(sql).connection(connection));
@@ -68,6 +69,7 @@ export const CHECKS: readonly Check[] = [
       import { DataTypes, Sequelize } from 'sequelize';
       import { runMigrations } from 'kontiki/app';
       assert.equal((await column('SELECT name FROM SequelizeMeta')).length, 5);
+      await assert.rejects(db.query('BEGIN'), /Use transaction\\(\\)/);
       for (let start = 0; start < 3; start++) {
         const sync = source => {
           const own = new Sequelize({ ...db.options, dialectModule: sqlite3Driver(source) });

@@ -86,19 +86,19 @@ describe.each(Object.entries({ sqlite3, prisma }))('%s', (_, connect) => {
       const shared = pause(50).then(() => db.run('SELECT 1'));
       let resume!: () => void;
       const resumed = new Promise<void>(resolve => (resume = resolve));
-      const [error] = await cluster.run(
-        Promise.all([
+      const requests = [
+        () =>
           within(tx =>
             shared
               .then(() => tx.run(ADD))
               .then(resume)
               .then(() => db.run(ADD)),
           ),
-          shared.then(() => db.run('SELECT 1')).then(() => db.run(ADD)),
-          pause(90).then(() => db.run(ADD)),
-          withRequest(node, () => resumed.then(() => db.run(ADD))),
-        ]),
-      );
+        () => shared.then(() => db.run('SELECT 1')).then(() => db.run(ADD)),
+        () => pause(90).then(() => db.run(ADD)),
+        () => resumed.then(() => db.run(ADD)),
+      ];
+      const [error] = await cluster.run(Promise.all(requests.map(run => withRequest(node, run))));
       expect(error).toContain("caller's own transaction");
     }
     expect(await count()).toBe(6);
@@ -137,7 +137,7 @@ describe.each(Object.entries({ sqlite3, prisma }))('%s', (_, connect) => {
         outcomes.push(outcomeOf(), withRequest(node, outcomeOf));
         await Promise.all(outcomes);
       };
-      await cluster.run(withRequest(node, () => within(transfer)));
+      await cluster.run(withRequest(node, () => within(transfer).catch(String)));
       expect(await cluster.run(Promise.all([...outcomes, unknown, other]))).toEqual([
         ...Array(4).fill('not-applied'),
         'applied',

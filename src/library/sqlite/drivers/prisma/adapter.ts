@@ -78,7 +78,7 @@ export function prismaAdapter(
 }
 
 function connectionOn(source: Client, format: TimestampFormat): PrismaConnection {
-  const client = new SessionsClient(source, 'bigint', { isFollowed: true });
+  const client = new SessionsClient(source, 'bigint', { isFollowed: true, refusesBegin: true });
   return {
     ...queriesOn(client, format),
     executeScript: script => client.executeMultiple(script).catch(throwForPrisma),

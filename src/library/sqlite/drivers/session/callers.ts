@@ -11,7 +11,7 @@ import { ownError } from '../../../../core/base/own-error.ts';
 import { HOLD_MS } from '../../../node/transactions/request.ts';
 import { currentTask, inOwnTask } from '../../../node/transactions/tasks.ts';
 import { runningTask } from '../running-task.ts';
-import { currentRequest } from '../with-request.ts';
+import { currentRequest, outermostRequest } from '../with-request.ts';
 import { type Followed, follow, followedTransaction } from './followed-transaction.ts';
 import type { CounterOwner, Session } from './session.ts';
 
@@ -42,20 +42,18 @@ interface WaitingCall {
 export class Callers {
   readonly #session: Session;
   readonly #clock: Clock;
-  readonly #onOverlap: () => void;
+  readonly #isShared: () => boolean;
   readonly #waiting = new Map<Caller, WaitingCall[]>();
   #current: Caller | null = null;
   #reservation: Reservation | null = null;
-  /** The withRequest() that has begun the open transaction. */
+  /** The request that has begun the open transaction. */
   #request: object | undefined;
-  /** For each caller, the number of its calls that have not been answered. */
-  readonly #running = new Map<Caller, number>();
 
-  /** @param onOverlap Called when several callers use an open transaction that none of them has reserved. */
-  constructor(session: Session, clock: Clock, onOverlap: () => void) {
+  /** @param isShared False while a pool has given the connection to one transaction, to which all callers then belong. */
+  constructor(session: Session, clock: Clock, isShared: () => boolean) {
     this.#session = session;
     this.#clock = clock;
-    this.#onOverlap = onOverlap;
+    this.#isShared = isShared;
   }
 
   get current(): Caller {
@@ -77,20 +75,18 @@ export class Callers {
     const request = access === 'reserve' && !this.hasReserved(caller) && currentRequest();
     if (request) caller.byRequest ??= new Map([[request, caller]]);
     if (access === 'beside' || this.#reservation === null || this.hasReserved(caller))
-      return this.#start(caller, access, call, 'none', within);
+      return this.#start(caller, access, call, false, within);
     const calls = this.#waiting.get(caller) ?? [];
     if (calls.length === 0 && this.#waiting.size >= WAITING_MAX)
       return Promise.reject(overloadedError());
     this.#waiting.set(caller, calls);
     const inContext = contextOf(this.#clock);
-    // Without a running call, this may be the reserving caller itself, back from another wait before its reservation has ended.
-    const wait = this.#reservation.calls > 0 ? 'behindCall' : 'behindPause';
     return new Promise(resolve => {
       const start = (refusal?: unknown): void =>
         resolve(
           refusal === undefined
-            ? inContext(() => this.#start(caller, access, call, wait, within))
-            : this.#start(caller, 'beside', () => Promise.reject(ownError(refusal)), wait),
+            ? inContext(() => this.#start(caller, access, call, true, within))
+            : this.#start(caller, 'beside', () => Promise.reject(ownError(refusal)), true),
         );
       calls.push({ access, start });
     });
@@ -112,17 +108,15 @@ export class Callers {
     caller: Caller,
     access: Access,
     call: () => Promise<T>,
-    wait: 'none' | 'behindCall' | 'behindPause',
+    hasWaited: boolean,
     within?: Followed,
   ): Promise<T> {
     const joins = access !== 'beside' && this.#session.isInTransaction;
-    if (joins && this.#reservation === null && (wait === 'behindCall' || this.#overlaps(caller)))
-      this.#onOverlap();
-    if (access === 'reserve' && !joins) this.#request = currentRequest();
+    if (joins && access !== 'read' && this.#isOtherRequest(caller)) throw otherRequestError();
+    if (access === 'reserve' && !joins) this.#request = outermostRequest();
     if (access === 'reserve' && this.#reservation === null) this.#reserve(caller);
     const reservation = this.hasReserved(caller) ? this.#reservation : null;
     if (reservation !== null) reservation.calls += 1;
-    this.#count(caller, 1);
     let hasSucceeded = false;
     try {
       const result = await call();
@@ -132,29 +126,24 @@ export class Callers {
       // These results may have bypassed the node's queue. They need a task of their own, or other callers would count as this
       // one.
       const mayShare =
-        (wait !== 'none' || joins || reservation !== null) && caller.task !== currentTask();
+        (hasWaited || joins || reservation !== null) && caller.task !== currentTask();
       const isFollowed = within?.session.holdsWriteLock;
       if (mayShare || (isFollowed && followedTransaction(within.source) !== within.session)) {
         await new Promise(resolve => inOwnTask(this.#clock, resolve));
         if (isFollowed) follow(within);
       }
-      this.#count(caller, -1);
       const follower = this.current;
       follower.counters = caller.counters;
       if (reservation !== null) this.#answered(reservation, follower, hasSucceeded);
     }
   }
 
-  #overlaps(caller: Caller): boolean {
-    const request = currentRequest();
-    if (request && this.#request && request !== this.#request) return true;
-    return this.#running.size > Number(this.#running.has(caller));
-  }
-
-  #count(caller: Caller, change: number): void {
-    const calls = (this.#running.get(caller) ?? 0) + change;
-    if (calls === 0) this.#running.delete(caller);
-    else this.#running.set(caller, calls);
+  /** Any caller may end a failed transaction. */
+  #isOtherRequest(caller: Caller): boolean {
+    const request = outermostRequest();
+    if (request === undefined || request === this.#request || this.hasReserved(caller))
+      return false;
+    return !this.#session.hasFailed && this.#isShared();
   }
 
   #reserve(caller: Caller): void {
@@ -195,4 +184,10 @@ export class Callers {
 function overloadedError(): KontikiError {
   const text = `${WAITING_MAX} callers wait for a transaction of this client. Try again after a pause, and use transaction() in place of BEGIN.`;
   return new KontikiError('OVERLOADED', 'not-applied', text);
+}
+
+function otherRequestError(): KontikiError {
+  const text =
+    'this statement has not run, because another request has a transaction open on the same connection, whose rollback would undo it. Give each transaction a connection of its own, or use transaction().';
+  return new KontikiError('LOCK_HELD', 'not-applied', text);
 }

@@ -12,11 +12,12 @@ import { followedTransaction } from './followed-transaction.ts';
 import { type Answer, type CounterOwner, Session, type SessionOptions } from './session.ts';
 
 const RESERVES = ['boundary', 'savepoint', 'keysOff'];
-const warned = new WeakSet<object>();
 
 export interface ConnectionOptions extends Pick<SessionOptions, 'isPooled'> {
   /** Whether followedTransaction() can find the transactions of this connection. */
   readonly isFollowed?: boolean;
+  /** False while a pool has given the connection to one transaction. */
+  readonly isShared?: () => boolean;
 }
 
 export class SharedConnection {
@@ -29,14 +30,15 @@ export class SharedConnection {
    */
   readonly #callers: Callers | null;
 
-  constructor(client: Client, { isFollowed = false, ...options }: ConnectionOptions = {}) {
+  constructor(
+    client: Client,
+    { isFollowed = false, isShared = () => true, ...options }: ConnectionOptions = {},
+  ) {
     const { source } = client;
     this.#client = client;
     this.#isFollowed = isFollowed;
     this.session = new Session(client, { ...options, onFailure: this.#failed.bind(this) });
-    // A pool gives each transaction its own connection, so all its callers belong to it.
-    const onOverlap = options.isPooled ? () => {} : () => this.#warn();
-    this.#callers = source && new Callers(this.session, nodeOf(source).inspector.clock, onOverlap);
+    this.#callers = source && new Callers(this.session, nodeOf(source).inspector.clock, isShared);
   }
 
   /** Runs the call after `turn`, once no other caller has reserved the connection. `own` is the session of a transaction(). */
@@ -90,14 +92,5 @@ export class SharedConnection {
   #failed(error: unknown, hadBegun: boolean): void {
     if (!hadBegun) this.#callers?.beginFailed(error);
     else if (this.#node) writerOf(this.#node)!.failedTransactions.add(this.session);
-  }
-
-  #warn(): void {
-    const node = this.#node;
-    if (!node || warned.has(node)) return;
-    warned.add(node);
-    node.inspector.warn(
-      'several callers use a libsqlClient() while the transaction of a BEGIN or SAVEPOINT is open and waits for something else. Their statements join that transaction, and its rollback undoes them. Use transaction(). This is logged once.',
-    );
   }
 }

@@ -12,8 +12,8 @@ import { queryWith } from './values.ts';
 export class Sqlite3Connection extends SharedConnection {
   readonly #client: Client;
 
-  constructor(client: Client) {
-    super(client, { isPooled: true, isFollowed: true });
+  constructor(client: Client, isShared = (): boolean => false) {
+    super(client, { isPooled: true, isFollowed: true, isShared });
     this.#client = client;
   }
 

@@ -5,8 +5,8 @@ import { excerptOf } from '../../sql/excerpt.ts';
 import type { Client } from '../client.ts';
 import type { SqlDriverOptions } from '../driver-options.ts';
 import { clientOf } from '../node-client.ts';
+import { readsCounters, refuseSharedBegin, setsState } from '../session/connection-state.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
-import { readsCounters, setsState } from './connection-state.ts';
 import { sqlite3Driver } from './driver.ts';
 
 /** The `trx` of Knex. */
@@ -69,9 +69,8 @@ export function knexClient<Class extends abstract new (...given: never[]) => obj
 
     override runner(builder: Builder) {
       const runner = super.runner(builder);
-      const keepsConnection =
-        this.transacting || this.pool?.max === 1 || builder._connection || builder._sequence;
-      return keepsConnection ? runner : refusingState(runner, client);
+      const hasOwnConnection = this.transacting || builder._connection || builder._sequence;
+      return hasOwnConnection ? runner : refusingState(runner, client, this.pool?.max === 1);
     }
   } as unknown as Class;
 }
@@ -93,16 +92,16 @@ function withCheckedCommit(trx: Transactor): Transactor {
 }
 
 /** Refuses statements that need the same connection again. A migrator may send them, because it is the pool's only caller. */
-function refusingState(runner: Runner, client: Client): Runner {
+function refusingState(runner: Runner, client: Client, hasOneConnection: boolean): Runner {
   const query = runner.query.bind(runner);
-  runner.query = statement => {
+  runner.query = async statement => {
     const { sql } = statement;
     const needsConnection = typeof sql === 'string' && (setsState(sql) || readsCounters(sql));
     if (!needsConnection || client.migrator !== null || client.hasKeysOff) return query(statement);
-    return Promise.reject(
-      invalid(
-        `${excerptOf(sql)} has not run, because each query of Knex's pool may get another connection. Use transaction(), with { enforceForeignCheck: false } for foreign keys off, or a pool with max: 1.`,
-      ),
+    refuseSharedBegin(client, sql);
+    if (hasOneConnection) return query(statement);
+    throw invalid(
+      `${excerptOf(sql)} has not run, because each query of Knex's pool may get another connection. Use transaction(), with { enforceForeignCheck: false } for foreign keys off, or a pool with max: 1.`,
     );
   };
   return runner;

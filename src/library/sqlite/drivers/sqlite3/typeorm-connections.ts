@@ -5,8 +5,8 @@ import { exact } from '../../engine/query.ts';
 import { excerptOf } from '../../sql/excerpt.ts';
 import { kindOf } from '../../sql/statements.ts';
 import { type Client, TransactionClient } from '../client.ts';
+import { readsCounters, setsState } from '../session/connection-state.ts';
 import { Sqlite3Connection } from './connection.ts';
-import { readsCounters, setsState } from './connection-state.ts';
 import { rowsOf, withErrno } from './values.ts';
 
 export interface QueryRunner {

@@ -10,6 +10,11 @@ import { occupancy, seats } from './schema.mjs';
 const STATUS = { KEY_REUSED: 422, INVALID_OPTION: 400 };
 const refusal = (status, message) => Object.assign(new Error(message), { status });
 
+/** All callers share the keys, so each begins with its user's id. This service has no sign-in that would set `user`. */
+function keyOf({ user, headers: { 'idempotency-key': key } }) {
+  return key && `${user?.id ?? 'guest'}/${key}`;
+}
+
 export const app = express();
 app.use(express.text({ type: () => true, limit: 200 }));
 app.param('id', (_request, _response, next, id) =>
@@ -20,17 +25,22 @@ app.get('/seats', async (_, response) => {
   response.json(await db.select().from(seats).orderBy(seats.id));
 });
 
-app.put('/seats/:id', async ({ params: { id }, body: owner, headers }, response) => {
+app.put('/seats/:id', async (request, response) => {
+  const {
+    params: { id },
+    body: owner,
+  } = request;
   if (!owner) throw refusal(400, "send the owner's name");
-  const seat = await transactOnce(headers['idempotency-key'], { book: id, owner }, async tx => {
+  const seat = await transactOnce(keyOf(request), { book: id, owner }, async tx => {
     if (await tx.$count(seats, eq(seats.id, id))) throw refusal(409, 'taken');
     return tx.insert(seats).values({ id, owner }).returning().get();
   });
   response.json(seat);
 });
 
-app.delete('/seats/:id', async ({ params: { id }, headers }, response) => {
-  const deleted = await transactOnce(headers['idempotency-key'], { cancel: id }, tx =>
+app.delete('/seats/:id', async (request, response) => {
+  const { id } = request.params;
+  const deleted = await transactOnce(keyOf(request), { cancel: id }, tx =>
     tx.delete(seats).where(eq(seats.id, id)).returning().all(),
   );
   response.json({ wasBooked: deleted.length > 0 });

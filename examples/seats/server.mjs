@@ -8,7 +8,7 @@ import { migrateDatabase, node } from './db.mjs';
 
 const { HOST = '127.0.0.1', PORT = 3000, ADMIN_PORT = 3001, CRON = '* * * * *' } = process.env;
 
-// This adds request scopes, the probes and the graceful shutdown. Only processes of this machine or pod reach the admin
+// This adds overload control, the probes and the graceful shutdown. Only processes of this machine or pod reach the admin
 // port. With KONTIKI_SQL_TOKEN, seed.mjs and `kontiki sql --write` can change the database through it.
 await serveRequests(node, { adminPort: Number(ADMIN_PORT) });
 await migrateDatabase();

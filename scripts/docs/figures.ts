@@ -7,14 +7,16 @@ const SOURCE = 'bench/README.md';
 /** For each page, the labels of its rows, and of the rows of the source that they copy. */
 const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'README.md': {
-    'a page of ten queries through Drizzle': 'page, Drizzle in a scope',
+    'a page of ten queries': 'page, without a scope',
+    'the same through Drizzle, in `withRequest()`': 'page, Drizzle in a scope',
     'one insert': 'insert, in a scope',
     'a page over HTTP under `kontiki run`': 'a page of ten queries, µs',
     'puts a second, 1,000 clients': 'puts a second, 1,000 clients',
     "pause after the leader's process crashes": 'SIGKILL of the leader to the next write, ms',
   },
   'README.zh-CN.md': {
-    '十次查询的页面，使用 Drizzle': 'page, Drizzle in a scope',
+    十次查询的页面: 'page, without a scope',
+    '十次查询的页面，使用 Drizzle 和 `withRequest()`': 'page, Drizzle in a scope',
     单条插入: 'insert, in a scope',
     '`kontiki run` 下的 HTTP 页面': 'a page of ten queries, µs',
     '每秒写入次数，1,000 个客户端': 'puts a second, 1,000 clients',

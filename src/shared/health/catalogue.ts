@@ -496,9 +496,9 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'critical',
     impact: 'degraded',
     meaning:
-      'A libsqlClient() refuses all writes, because the transaction of its BEGIN has failed and no ROLLBACK has followed. Reads continue.',
+      'A connection to the database refuses all writes, because the transaction of its BEGIN has failed and no ROLLBACK has followed. Reads continue.',
     advice:
-      'Send ROLLBACK on that client, or restart its process. In the program, use transaction() in place of BEGIN.',
+      'Send ROLLBACK on that connection, or restart its process. In the program, use transaction() in place of BEGIN.',
   },
   APPLICATION_DOWN: {
     only: 'library',

@@ -140,8 +140,8 @@ const PROBLEMS: Record<ProblemName, Entry> = {
     '已声明的长时间持锁（例如迁移）会自行结束。如果持锁的节点已停止，启动该节点可以更早结束等待。否则请不要在事务中执行耗时的操作；过载时请限制并发请求数。',
   ],
   ROLLBACK_MISSING: [
-    '一个 libsqlClient() 拒绝所有写入，因为它用 BEGIN 开始的事务已失败，且之后没有 ROLLBACK。读取不受影响。',
-    '请在该客户端上发送 ROLLBACK，或重启其进程。在程序中请用 transaction() 代替 BEGIN。',
+    '一个数据库连接拒绝所有写入，因为它用 BEGIN 开始的事务已失败，且之后没有 ROLLBACK。读取不受影响。',
+    '请在该连接上发送 ROLLBACK，或重启其进程。在程序中请用 transaction() 代替 BEGIN。',
   ],
   APPLICATION_DOWN: [
     'kontiki run 的应用没有在任何节点上提供服务，请求正在等待。',

@@ -120,6 +120,18 @@ describe('a shared client', () => {
     ]);
   });
 
+  test('a shared client gives a request its own row id after another wait', async () => {
+    const { clock, node, run, client } = await setUp();
+    const insert = (afterMs: number) =>
+      withRequest(node, async () => {
+        await pause(clock, afterMs);
+        await client.execute(ADD);
+        await pause(clock, 200);
+        return (await client.execute('SELECT last_insert_rowid()')).rows[0]![0];
+      });
+    expect(await run(Promise.all([insert(0), insert(50)]))).toEqual([1, 2]);
+  });
+
   test("refuses a write without foreign keys in another client's transaction, but no read", async () => {
     const { run, db } = await setUp();
     const within = (...texts: string[]) =>

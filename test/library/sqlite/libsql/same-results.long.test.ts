@@ -24,6 +24,8 @@ const TABLES = [
   'SELECT * FROM posts ORDER BY rowid',
 ];
 
+const DELETE_ORPHANS = 'DELETE FROM posts WHERE author NOT IN (SELECT id FROM users)';
+
 function write(r: Prng): string {
   const id = r.between(1, 7);
   return r.pick([
@@ -75,7 +77,8 @@ async function trace(client: Client, seed: number): Promise<unknown[]> {
   const calls = [
     () => note(statement(r), one => client.execute(one)),
     () => note(some(statement), all => client.batch(all)),
-    () => note([...REBUILD, statement(r)], all => client.migrate(all)),
+    // Kontiki refuses a migration that leaves rows without a parent.
+    () => note([...REBUILD, statement(r), DELETE_ORPHANS], all => client.migrate(all)),
     () => script(...some(write)),
     () =>
       script(

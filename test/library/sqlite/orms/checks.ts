@@ -34,6 +34,11 @@ export const CHECKS: readonly Check[] = [
         for (const sql of RELOAD) await run(sql);
         assert.deepEqual(await run('SELECT last_insert_rowid() AS id'), [{ id: 1 }]);
       };
+      const { sqlite3Driver } = await import('kontiki/sqlite');
+      const { default: Stock } = await import('knex/lib/dialects/sqlite3/index.js');
+      const stock = knex({ ...db.client.config, client: class extends Stock { _driver() { return sqlite3Driver(node); } } });
+      await assert.rejects(stock.transaction(trx => trx('users').del()), /knexClient/);
+      await stock.destroy();
       const single = knex({ ...db.client.config, pool: { min: 1, max: 1 } });
       await assert.rejects(single.raw('BEGIN'), /Use transaction\\(\\)/);
       await reload(sql => ['BEGIN', 'COMMIT'].includes(sql) || single.raw(sql));

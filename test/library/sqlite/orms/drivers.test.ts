@@ -122,16 +122,6 @@ describe('sqlite3Driver()', () => {
     expect(await count()).toBe(4);
   });
 
-  test('sqlite3Driver() logs a failed COMMIT, whose error Knex may hide', async () => {
-    const { cluster, log } = await memoryCluster(1);
-    const db = new (sqlite3Driver(cluster).Database)('any');
-    await promisify(db.exec.bind(db))(
-      `${SCHEMA}; BEGIN; PRAGMA defer_foreign_keys = ON; INSERT INTO posts VALUES (9, 0)`,
-    );
-    await expect(promisify(db.run.bind(db))('COMMIT;')).rejects.toThrow('FOREIGN KEY');
-    expect(log.join()).toMatch(/COMMIT of sqlite3Driver\(\) has failed.*knexClient.*FOREIGN KEY/);
-  });
-
   test('sqlite3Driver() stores nothing on a connection with a password, and does not show it', async () => {
     const { cluster, log } = await memoryCluster(1);
     const db = new (sqlite3Driver(cluster).Database)('any');

@@ -14,6 +14,7 @@ import { runningTask } from '../running-task.ts';
 import { currentRequest, outermostRequest } from '../with-request.ts';
 import { type Followed, follow, followedTransaction } from './followed-transaction.ts';
 import type { CounterOwner, Session } from './session.ts';
+import type { Counters } from './sql-text.ts';
 
 const WAITING_MAX = 10_000;
 
@@ -44,6 +45,8 @@ export class Callers {
   readonly #clock: Clock;
   readonly #isShared: () => boolean;
   readonly #waiting = new Map<Caller, WaitingCall[]>();
+  /** A request keeps its counters across its other waits. */
+  readonly #countersOf = new WeakMap<object, Counters>();
   #current: Caller | null = null;
   #reservation: Reservation | null = null;
   /** The request that has begun the open transaction. */
@@ -58,7 +61,11 @@ export class Callers {
 
   get current(): Caller {
     const task = runningTask();
-    if (this.#current?.task !== task) this.#current = { task, counters: null, reservation: null };
+    if (this.#current?.task !== task) {
+      const outermost = outermostRequest();
+      const counters = (outermost && this.#countersOf.get(outermost)) ?? null;
+      this.#current = { task, counters, reservation: null };
+    }
     const { byRequest, counters } = this.#current;
     const request = byRequest && currentRequest();
     if (!byRequest || !request) return this.#current;
@@ -134,6 +141,8 @@ export class Callers {
       }
       const follower = this.current;
       follower.counters = caller.counters;
+      const outermost = outermostRequest();
+      if (outermost && caller.counters) this.#countersOf.set(outermost, caller.counters);
       if (reservation !== null) this.#answered(reservation, follower, hasSucceeded);
     }
   }

@@ -35,6 +35,7 @@ interface KnexClient {
   /** Undefined for the client of a transaction. */
   readonly pool?: { readonly max?: number };
   readonly transacting?: boolean;
+  acquireRawConnection(): Promise<object>;
   transaction(container: Container, ...rest: unknown[]): unknown;
   runner(builder: Builder): Runner;
 }
@@ -61,6 +62,10 @@ export function knexClient<Class extends abstract new (...given: never[]) => obj
   return class extends Base {
     _driver() {
       return driver;
+    }
+
+    override async acquireRawConnection() {
+      return Object.assign(await super.acquireRawConnection(), { isOfKnexClient: true });
     }
 
     override transaction(container: Container, ...rest: unknown[]) {

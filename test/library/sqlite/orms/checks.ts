@@ -98,7 +98,8 @@ export const CHECKS: readonly Check[] = [
       await assert.rejects(db.manager.insert('posts', { title: () => 'last_insert_rowid()' }), { code: 'INVALID_OPTION' });
       const RELOAD = ['PRAGMA foreign_keys = OFF', 'DELETE FROM users', 'INSERT INTO users (id) VALUES (1)', 'PRAGMA foreign_keys = ON'];
       await runMigrations(node, async () => {
-        for (const sql of RELOAD) await db.query(sql);
+        await assert.rejects(db.query('DELETE FROM users'), /missing rows of users/);
+        for (const sql of RELOAD.toSpliced(1, 2, 'REPLACE INTO users (id) VALUES (1)')) await db.query(sql);
       });
       const runner = db.createQueryRunner();
       assert.deepEqual(await runner.query('SELECT last_insert_rowid() AS id'), [{ id: 0 }]);
@@ -123,9 +124,12 @@ export const CHECKS: readonly Check[] = [
         return (await column('SELECT id FROM posts')).length === 0;
       };
       const [plain, own] = [db.createQueryRunner(), db.createQueryRunner()];
-      const ways = [sql => db.query(sql), () => db.manager.delete('users', 1), sql => db.transaction(tx => tx.query(sql)), sql => plain.query(sql)];
+      const ways = [sql => db.query(sql), () => db.manager.delete('users', 1), sql => plain.query(sql)];
       const expectAll = async expected => {
         for (const way of ways) assert.equal(await cascades(way), expected, String(way));
+        const inTransaction = cascades(sql => db.transaction(tx => tx.query(sql)));
+        if (expected) assert.equal(await inTransaction, true);
+        else await assert.rejects(inTransaction, /missing rows of users/);
       };
       await own.query(OFF);
       await expectAll(true);

@@ -14,7 +14,8 @@ import { memoryCluster } from '../../library/sqlite/database.ts';
 
 const OFF = 'PRAGMA foreign_keys = OFF';
 const ON = 'PRAGMA foreign_keys = ON';
-const DELETE = 'DELETE FROM plans';
+/** Cascades only with foreign keys on, and leaves no orphans without them. */
+const REPLACE = 'REPLACE INTO plans SELECT * FROM plans';
 const SCHEMA = `CREATE TABLE plans (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
   CREATE TABLE subscriptions (plan REFERENCES plans ON DELETE CASCADE);
   CREATE TABLE offers (plan REFERENCES plans ON DELETE SET NULL);
@@ -41,8 +42,8 @@ describe('foreign keys within withMigrationLock()', () => {
         await client[method](OFF);
         await libsqlClient(cluster).execute(ON);
         await db.run(ON);
-        await client.batch([`${DELETE} WHERE id = 1`], 'write');
-        await client[method](DELETE);
+        await client.batch([`${REPLACE} WHERE id = 1`], 'write');
+        await client[method](REPLACE);
       });
       expect(await children()).toBe(3);
     },
@@ -51,7 +52,7 @@ describe('foreign keys within withMigrationLock()', () => {
   test("the lock's client turns its own keys on again", async () => {
     const { cluster, children } = await open();
     await withMigrationLock(cluster, async client => {
-      for (const sql of [OFF, ON, DELETE]) await client.execute(sql);
+      for (const sql of [OFF, ON, REPLACE]) await client.execute(sql);
     });
     expect(await children()).toBe(0);
   });
@@ -67,7 +68,7 @@ describe('foreign keys within withMigrationLock()', () => {
       await client.execute(OFF);
       const exec = connect();
       for (const script of scripts) await exec(script);
-      await db.run(DELETE);
+      await db.run(REPLACE);
     });
     expect(await children()).toBe(left);
   });

@@ -84,12 +84,15 @@ export interface PlainResult {
   readonly hasCascadingDrop: boolean;
   /** The parent of such a row exists again, and has fewer children. */
   readonly losesChildren: boolean;
+  /** A transaction has committed rows without a parent. */
+  readonly commitsOrphans: boolean;
 }
 
 /** @param keepsChildren Each drop after the first OFF runs without keys, as the manual says. */
 export function runOnSqlite({ setUp, statements }: Migration, keepsChildren = false): PlainResult {
   const db = new (sqlite().DatabaseSync)(':memory:');
   const losses: { key: unknown; n: unknown; counts: string }[] = [];
+  let commitsOrphans = false;
   try {
     db.exec(setUp);
     for (const [at, sql] of statements.entries()) {
@@ -106,6 +109,8 @@ export function runOnSqlite({ setUp, statements }: Migration, keepsChildren = fa
           ? `${OFF}; ${sql}; ${ON}`
           : sql,
       );
+      if (/^(COMMIT|RELEASE)/.test(sql) && db.prepare('PRAGMA foreign_key_check').get())
+        commitsOrphans = true;
     }
     const losesChildren = losses.some(({ key, n, counts }) =>
       db
@@ -117,9 +122,10 @@ export function runOnSqlite({ setUp, statements }: Migration, keepsChildren = fa
       state: String(db.prepare(STATE).get()!['state']),
       hasCascadingDrop: losses.length > 0,
       losesChildren,
+      commitsOrphans,
     };
   } catch {
-    return { state: null, hasCascadingDrop: false, losesChildren: false };
+    return { state: null, hasCascadingDrop: false, losesChildren: false, commitsOrphans };
   } finally {
     db.close();
   }

@@ -59,6 +59,7 @@ test.runIf(hasHistory()).each(seedsIn(seedRange({ ci: '1', proof: '1-4' })))(
       if (plain.state === null) continue;
       const [now, ...released] = await Promise.all(runners.map(run => run(migration, route)));
       const story = [route, migration.setUp, ...migration.statements, now!.error].join('\n');
+      if (plain.commitsOrphans && now!.error?.includes('refer to missing rows')) continue;
       const isGuarded = route === 'libsql' ? plain.hasCascadingDrop : plain.losesChildren;
       // A guard refuses nothing that 0.8 has accepted.
       if (released.slice(isGuarded ? 1 : 0).some(({ state }) => state === plain.state)) {

@@ -77,7 +77,8 @@ export class RequestScope<M extends AnyStateMachine> {
     if (!this.#isValid)
       return this.#follow(results.read(reader, query, { barriers, writes, timeoutMs }));
     // A queue or a loader makes the reads of newer requests in this scope.
-    if (!this.#isLinearizable && this.#followsResult && results.coversAllRequests) return this.node.localRead(query);
+    if (!this.#isLinearizable && this.#followsResult && results.coversAllRequests)
+      return this.node.localRead(query);
     return this.#follow(results.read(reader, query, this.#owner));
   }
 

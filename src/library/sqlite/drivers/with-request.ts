@@ -7,8 +7,8 @@ import {
   checkNumber,
   invalid,
 } from '../../../core/base/check-options.ts';
-import { RequestScope } from '../../node/runtime/request-scope.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
+import { RequestScope } from '../../node/runtime/request-scope.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
 import type { SqliteDatabase } from '../machine/sqlite-database.ts';
 import { outsideMigration } from './migrator.ts';

@@ -35,7 +35,9 @@ for (const { name, text } of changed) sandbox.write(name, text);
 test.each(changed)(
   '$name of the last release runs',
   async ({ name, prints }) => {
-    expect(await sandbox.start(name).ended()).toEqual(prints ?? expect.any(String));
+    // The README starts its programs with this variable.
+    const env = name.startsWith('readme') ? { KONTIKI_ONE_MACHINE: 'true' } : {};
+    expect(await sandbox.start(name, [], env).ended()).toEqual(prints ?? expect.any(String));
   },
   60_000,
 );

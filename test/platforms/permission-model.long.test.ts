@@ -30,7 +30,7 @@ const service = (options: string) => `
   import * as kontiki from '${pathToFileURL(resolve('dist/node/index.js'))}';
   const { createNode, fileStorage, memoryStorage, tcpTransport } = kontiki;
   try {
-    const node = await createNode({ id: 1, peers: { 1: '127.0.0.1:${port}' }, transport: tcpTransport(), ${options} });
+    const node = await createNode({ id: 1, peers: { 1: '127.0.0.1:${port}' }, transport: tcpTransport({ secret: 'the secret of this test' }), ${options} });
     await node.map('m').set('k', 1);
     await node.close();
     console.log('written');

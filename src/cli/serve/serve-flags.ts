@@ -191,7 +191,7 @@ export const USED_FLAGS: readonly UsedFlag[] = [
   {
     name: 'allow-insecure-peers',
     placeholder: '',
-    brief: 'Allow unauthenticated peer URLs beyond loopback [false]',
+    brief: 'Allow unauthenticated peers, also beyond loopback [false]',
   },
   {
     name: 'auth-token',

@@ -3,11 +3,12 @@
 import { isIP } from 'node:net';
 import type { LinkClock } from '../transport.ts';
 import { Aliases } from './aliases.ts';
-import { plainSockets, type SocketLayer } from './sockets.ts';
+import type { Connections } from './connections.ts';
+import { plainSockets } from './sockets.ts';
 import { type LinkOptions, SocketTransport } from './transport.ts';
 
 export interface TcpOptions extends LinkOptions {
-  readonly sockets?: SocketLayer;
+  readonly sockets?: Connections;
   readonly clock?: LinkClock;
   readonly random?: () => number;
 }

@@ -16,8 +16,8 @@ export const systemPeers: PeerHost = {
 function open(config: ServerConfig, logger: Logger): PeerCredentials {
   const keys = config.peerAutoTls && new PeerKeys(memberDir(config.dataDir));
   const [listen, ...alsoListen] = config.listenPeerUrls.map(peerAddress) as [string, ...string[]];
-  // The server makes its own check for unauthenticated peers, in refuseOpenPeers().
-  const options = { listen, allowInsecurePeers: true, ...config.memberProof };
+  const allowInsecurePeers = config.allowInsecurePeers || Boolean(keys);
+  const options = { listen, allowInsecurePeers, ...config.memberProof };
   return {
     key: keys?.fingerprint,
     links(known) {

@@ -17,6 +17,7 @@ import { roleRoutes } from './access/role.ts';
 import { userRoutes } from './access/user.ts';
 import { backupRoutes } from './backup/commands.ts';
 import { repairCommand } from './console/admin.ts';
+import { consoleCommand } from './console/link.ts';
 import { locksCommand } from './console/locks.ts';
 import { scheduleRoutes } from './console/schedules.ts';
 import { sqlCommand } from './console/sql.ts';
@@ -198,6 +199,7 @@ const root = buildRouteMap({
     recover: recoverCommand,
     repair: repairCommand,
     sql: sqlCommand,
+    console: consoleCommand,
     replace: replaceCommand,
     sim: simCommand,
     playground: playgroundCommand,

@@ -34,6 +34,16 @@ export function setToken(value: string): void {
   generation.value += 1;
 }
 
+/** Takes the token from the link of `kontiki console`, and removes it from the address bar. */
+function signInByLink(): void {
+  const given = /^#token=([\w.]+)$/.exec(location.hash)?.[1];
+  if (given === undefined) return;
+  history.replaceState(null, '', location.pathname);
+  setToken(given);
+}
+signInByLink();
+addEventListener('hashchange', signInByLink);
+
 export function hasToken(): boolean {
   return token !== '';
 }

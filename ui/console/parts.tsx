@@ -4,12 +4,13 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Listing } from '../../src/shared/console/api.ts';
-import { CallError, type Polled } from './api.ts';
+import { CallError, consoleUrl, type Polled } from './api.ts';
 import { visible } from './bytes.ts';
 import { clockTime, words } from './language.ts';
 
 export function errorText({ code, message }: CallError): string {
   if (code === 'NO_ANSWER') return words.value.noAnswer;
+  if (code === 'SECRET_REQUIRED') return words.value.needsLink(consoleUrl);
   return code === 'FOREIGN' ? words.value.foreignAnswer(message) : visible(message);
 }
 

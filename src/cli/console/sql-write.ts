@@ -2,6 +2,7 @@
 
 import type { SqlCell, SqlRows } from '../../shared/console/api.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
+import { CliError } from '../terminal/report.ts';
 import { printable } from '../terminal/table.ts';
 import { type ConsoleConnection, codeOf, reasonOf } from './connection.ts';
 
@@ -41,6 +42,7 @@ export async function writeSql(
   const { status, body } = await connection
     .send('v2/pipeline', request, TIMEOUT_MS)
     .catch(error => {
+      if (error instanceof CliError) throw error;
       const headline = `The service does not answer: ${printable(reasonOf(error))}.`;
       throw codeOf(error) === 'ECONNREFUSED'
         ? connection.failure(headline, ExitCode.UNAVAILABLE, CHECK_HANDLER)

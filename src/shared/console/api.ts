@@ -86,6 +86,8 @@ export interface MemberName {
 export const ERROR_STATUS = {
   BAD_REQUEST: 400,
   SIGN_IN_REQUIRED: 401,
+  /** An admin port wants the proof of a secret, or the token of `kontiki console`. */
+  SECRET_REQUIRED: 401,
   FORBIDDEN: 403,
   READ_ONLY: 403,
   /** The call needs the permission `admin`. */

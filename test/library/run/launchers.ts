@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ClusterReport } from '../../../src/shared/health/report.ts';
+import { signInAt } from '../../support/admin-port.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 
 export const CLI = join(import.meta.dirname, '../../../dist/cli/main.js');
@@ -142,10 +143,13 @@ export class Member {
 
   report(): Promise<ClusterReport | null> {
     const signal = AbortSignal.timeout(2000);
-    return fetch(`http://127.0.0.1:${this.adminPort}/_api/cluster`, { signal }).then(
-      answer => answer.json() as Promise<ClusterReport>,
-      () => null,
-    );
+    const url = `http://127.0.0.1:${this.adminPort}/_api/cluster`;
+    return signInAt(url, signal)
+      .then(headers => fetch(url, { headers, signal }))
+      .then(
+        answer => answer.json() as Promise<ClusterReport>,
+        () => null,
+      );
   }
 
   async call(route: string, given = '', limitMs = WAIT_MS) {

@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createWriteStream, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { signInAt } from '../../support/admin-port.ts';
 import { until, WaitError } from '../../support/process-wait.ts';
 import { call, type Product } from './product.ts';
 
@@ -63,7 +64,11 @@ export class Server {
 
   async isLeader(): Promise<boolean> {
     const url = `http://127.0.0.1:300${this.#number}/_api/cluster`;
-    const { self, leader } = await call<{ self: unknown; leader: unknown }>(url);
+    const { self, leader } = await call<{ self: unknown; leader: unknown }>(
+      url,
+      undefined,
+      await signInAt(url),
+    );
     return self === leader;
   }
 }

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { root } from '../../../scripts/lib.mjs';
 import type { ClusterReport } from '../../../src/shared/health/report.ts';
 import { filesOf, textOf } from '../../compat/docs/pages.ts';
+import { signInAt } from '../../support/admin-port.ts';
 import { pause, until } from '../../support/process-wait.ts';
 import { Server, WAIT_MS } from './processes.ts';
 import { call, type Product } from './product.ts';
@@ -66,7 +67,8 @@ export async function surviveUnderRun(product: Unedited, folder: string): Promis
       'a node serves',
       async () => {
         for (const server of among) {
-          const { application } = await call<ClusterReport>(`${adminOf(server)}/_api/cluster`);
+          const url = `${adminOf(server)}/_api/cluster`;
+          const { application } = await call<ClusterReport>(url, undefined, await signInAt(url));
           if (application?.active === `127.0.0.1:700${server.url.at(-1)}`) return server;
         }
         return pause(200).then(() => null);
@@ -78,7 +80,7 @@ export async function surviveUnderRun(product: Unedited, folder: string): Promis
     const { rows } = await call<{ rows: number[][] }>(
       url,
       { sql: product.countMigrations ?? 'SELECT 0' },
-      { 'x-kontiki-console': '1' },
+      { 'x-kontiki-console': '1', ...(await signInAt(url)) },
     );
     return rows[0]![0]!;
   };

@@ -27,6 +27,8 @@ export const en = {
   stale: 'No quorum has confirmed this. It is the last state that this member knows.',
   cutOff: (shown: number, total: number) => `The first ${shown} of ${total} are shown.`,
 
+  needsLink: (url: string) =>
+    `To sign in, run "kontiki console --url ${url}" as the node's user, and open the link that it prints.`,
   signIn: 'Sign in',
   signOut: 'Sign out',
   signInHint: 'Authentication is on. You see and change only what your user may.',

@@ -54,6 +54,8 @@ export const zh: Words = {
   stale: '以下内容未经多数派确认，是本成员已知的最后状态。',
   cutOff: (shown, total) => `共 ${total} 项，仅显示前 ${shown} 项。`,
 
+  needsLink: url =>
+    `请以节点的用户身份运行“kontiki console --url ${url}”，然后打开它输出的链接以登录。`,
   signIn: '登录',
   signOut: '退出登录',
   signInHint: '已启用身份验证。你只能查看和修改自己有权限的内容。',

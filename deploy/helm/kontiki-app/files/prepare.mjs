@@ -37,7 +37,7 @@ async function prepare() {
   const declared = variable('KONTIKI_PEERS').split(',').length;
   const cluster = {
     ...calls,
-    console: (command, args) => callConsole(`${name}-0`, port, command, args),
+    console: (command, args) => callConsole(`${name}-0`, port, readSecret, command, args),
     url: `http://127.0.0.1:${port}`,
   };
   const sizes = { declared, running: live.spec.replicas, wanted: replicas };
@@ -49,6 +49,11 @@ async function prepare() {
   if (isNew) await guardRollout(name, { ...rollout, size: declared }, cluster);
   await resize(name, sizes, cluster);
   await restartUnready(name, { ...rollout, ...sizes, isNew, sources }, cluster);
+}
+
+async function readSecret() {
+  const { data } = (await get(`${api.secrets}/${settings.peerSecret}`)) ?? {};
+  return Buffer.from(data?.secret ?? '', 'base64').toString();
 }
 
 function sources() {

@@ -4,6 +4,8 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import { invalid } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
+import { withSignIn } from '../../entry/admin-gate.ts';
+import { processState } from '../../entry/join/process-state.ts';
 import { createConsole, type HttpRequest } from '../../frameworks/console.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
@@ -21,11 +23,15 @@ export async function openAdminPort(
   token: string | undefined,
 ): Promise<void> {
   const authorize = (request: HttpRequest): boolean => isAdminHost(request, port);
-  const admin = createConsole(node, { authorize, admin: true });
+  const joined = processState()
+    .joined.values()
+    .find(({ opened }) => opened === node);
+  const console = createConsole(node, { authorize, admin: true });
+  const admin = withSignIn(console, port, joined?.options.secret);
   const sql = token !== undefined && hasDatabase(node) ? libsqlHandler(node, { token }) : null;
   await serveOnAdminPort(node, port, (request, response) => {
     if (sql !== null && LIBSQL_PATH.test(request.url!)) sql(request, response);
-    else void admin(request, response);
+    else admin(request, response);
   });
 }
 

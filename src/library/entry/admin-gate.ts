@@ -1,0 +1,82 @@
+// The sign-in of an admin port. A command proves a secret with each request, and a browser gets a token from a command.
+
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import type { MemberProof } from '../../core/replica/peer-options.ts';
+import {
+  ADMIN_HOST,
+  adminKeys,
+  adminStatement,
+  CHALLENGE_HEADER,
+  isProof,
+  PROOF_HEADER,
+  proofOf,
+  TOKEN_PATH,
+} from '../../core/replica/system-admin-proof.ts';
+import { secretIn } from './join/secret-variables.ts';
+
+const LIFE_MS = { challenge: 30_000, token: 12 * 3_600_000 };
+type Ticket = keyof typeof LIFE_MS;
+
+/**
+ * Passes on only the requests that have signed in, and those for the page, which has no data. Throws INVALID_OPTION without a secret.
+ * @param secret That of the peers. Default: that of the variables. The private secret is always accepted too.
+ */
+export function withSignIn(
+  listener: RequestListener,
+  port: number,
+  secret: MemberProof['secret'] = secretIn(process.env, existsSync),
+): RequestListener {
+  const keys = adminKeys(secret);
+  const tickets = new Tickets();
+  const hasProof = ({ headers }: IncomingMessage): boolean => {
+    const [challenge = '', ...proofs] = String(headers[PROOF_HEADER]).split(' ');
+    if (!tickets.isValid('challenge', challenge)) return false;
+    const statement = adminStatement(port, challenge);
+    return keys().some(key => proofs.some(one => isProof(Buffer.from(one, 'hex'), key, statement)));
+  };
+  const hasToken = ({ headers }: IncomingMessage): boolean =>
+    tickets.isValid('token', headers.authorization?.replace(/^Bearer /, '') ?? '');
+  const refuse = (response: ServerResponse): void => {
+    // This restores the files that a command is about to read.
+    keys();
+    response.setHeader(CHALLENGE_HEADER, tickets.issue('challenge'));
+    const message = `This admin port needs a secret. Run the command as the node's user on its machine, or with the node's KONTIKI_SECRET. For a browser, \`kontiki console --url http://${ADMIN_HOST}:${port}\` prints a link.`;
+    answer(response, 401, { error: { code: 'SECRET_REQUIRED', message } });
+  };
+  return (request, response) => {
+    const isTokenCall = request.url === `/${TOKEN_PATH}`;
+    try {
+      const mayPass =
+        request.url === '/' || hasProof(request) || (!isTokenCall && hasToken(request));
+      if (!mayPass) return refuse(response);
+    } catch (error) {
+      const message = (error as Error).message;
+      return answer(response, 500, { error: { code: 'INTERNAL', message } });
+    }
+    if (isTokenCall) answer(response, 200, { token: tickets.issue('token') });
+    else listener(request, response);
+  };
+}
+
+/** Texts that only this process can make, and that expire. They need no memory, because anyone can ask for a challenge. */
+class Tickets {
+  readonly #key = randomBytes(32);
+
+  issue(kind: Ticket): string {
+    const expiry = Math.ceil(performance.now() + LIFE_MS[kind]);
+    return `${expiry}.${proofOf(this.#key, `${kind} ${expiry}`).toString('hex')}`;
+  }
+
+  isValid(kind: Ticket, ticket: string): boolean {
+    const [expiry, seal = ''] = ticket.split('.');
+    if (!(Number(expiry) > performance.now())) return false;
+    return isProof(Buffer.from(seal, 'hex'), this.#key, `${kind} ${expiry}`);
+  }
+}
+
+function answer(response: ServerResponse, status: number, body: object): void {
+  const headers = { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' };
+  response.writeHead(status, headers).end(JSON.stringify(body));
+}

@@ -1,0 +1,13 @@
+// The secret in the variables of a process that may not call joinCluster().
+
+import type { AnyJoinOptions, Variables } from './options.ts';
+import { withVariables } from './variables.ts';
+
+/** Ignores the other variables, whose faults do not concern the secret. */
+export function secretIn(
+  { KONTIKI_SECRET, KONTIKI_SECRET_FILE }: Variables,
+  exists: (path: string) => boolean,
+): AnyJoinOptions['secret'] {
+  const variables = { KONTIKI_SECRET, KONTIKI_SECRET_FILE };
+  return withVariables({ name: '' }, variables, exists).options.secret;
+}

@@ -1,0 +1,95 @@
+// The sign-in at an admin port: the commands and a browser.
+
+import { once } from 'node:events';
+import { createServer, type IncomingHttpHeaders } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { CHALLENGE_HEADER, PROOF_HEADER } from '../../../src/core/replica/system-admin-proof.ts';
+import { openAdminPort } from '../../../src/library/app/serve/admin-port.ts';
+import { joinCluster, type KontikiNode } from '../../../src/library/entry/index.ts';
+import type { AnyStateMachine } from '../../../src/library/node/interfaces/state-machine.ts';
+import { runHere } from '../../cli/program.ts';
+import { hasBrowser, shows, useBrowser } from '../../shared/console/browser.ts';
+import { signInAt } from '../../support/admin-port.ts';
+import { freePorts } from '../../support/process-ports.ts';
+
+const open = useBrowser();
+const [port] = (await freePorts(1)) as [number];
+const url = `http://127.0.0.1:${port}`;
+let node: KontikiNode<AnyStateMachine>;
+
+beforeAll(async () => {
+  const options = { name: 'admin-port', isolated: true, handleSignals: false, logger: {} };
+  node = (await joinCluster(options)) as unknown as KontikiNode<AnyStateMachine>;
+  await node.map('private-map').set('k', 1);
+  await openAdminPort(node, port, undefined);
+});
+afterAll(() => node.close());
+
+async function statusOf(path: string, headers = {}, method = 'GET'): Promise<number> {
+  const all = { ...headers, 'x-kontiki-console': '1' };
+  const response = await fetch(url + path, { method, headers: all });
+  await response.arrayBuffer();
+  return response.status;
+}
+
+function skip(ms: number): void {
+  const now = performance.now.bind(performance);
+  const spy = vi.spyOn(performance, 'now').mockImplementation(() => now() + ms);
+  onTestFinished(() => spy.mockRestore());
+}
+
+test('only the page needs no secret', async () => {
+  expect(await statusOf('/')).toBe(200);
+  for (const path of ['/_api/session', '/_api/cluster', '/v2/_api/cluster', '/_api/token'])
+    expect(await statusOf(path, { authorization: 'Bearer 1e99.00' }), path).toBe(401);
+  expect(await statusOf('/_api/sql', {}, 'POST')).toBe(401);
+});
+
+test('a command finds the private secret, also beside another KONTIKI_SECRET', async () => {
+  const list = (env = {}) => runHere(['member', 'list', '--url', url], { env });
+  expect(await list()).toMatchObject({ code: 0, stderr: '' });
+  expect(await list({ KONTIKI_SECRET: 'that of another cluster' })).toMatchObject({ code: 0 });
+  expect((await list({ KONTIKI_SECRET_FILE: '/missing' })).stderr).toContain("can't read /missing");
+});
+
+test.each([
+  ['127.0.0.1', 1],
+  ['127.0.0.2', 0],
+])('a listener at %s gets no proof that the node accepts', async (host, count) => {
+  const challenge = (await fetch(`${url}/_api/session`)).headers.get(CHALLENGE_HEADER)!;
+  const seen: IncomingHttpHeaders[] = [];
+  await using other = createServer(({ headers }, response) => {
+    if (PROOF_HEADER in headers) seen.push({ [PROOF_HEADER]: headers[PROOF_HEADER] });
+    response.writeHead(401, { [CHALLENGE_HEADER]: challenge }).end();
+  });
+  await once(other.listen(0, host), 'listening');
+  await runHere(['status', '--url', `http://${host}:${(other.address() as AddressInfo).port}`]);
+  expect(seen).toHaveLength(count);
+  for (const headers of seen) expect(await statusOf('/_api/cluster', headers)).toBe(401);
+});
+
+test.runIf(hasBrowser)('a browser signs in with the link of `kontiki console`', async () => {
+  const page = await open(url);
+  await shows(page, 'main', `kontiki console --url ${url}`);
+  const link = (await runHere(['console', '--url', url])).stdout.trim();
+  await page.goto(link);
+  await shows(page, 'nav', 'Data');
+  const second = await open(link);
+  await shows(second, 'nav', 'Data');
+  expect([page.url(), second.url()]).toEqual([`${url}/`, `${url}/`]);
+  await second.goto(`${url}/#tab=data`);
+  await second.reload();
+  await shows(second, 'main', 'private-map');
+});
+
+test('a proof expires before a token, and a token gets no other', async () => {
+  const proof = await signInAt(url);
+  const { token } = JSON.parse((await runHere(['console', '--url', url, '-o', 'json'])).stdout);
+  const bearer = { authorization: `Bearer ${token}` };
+  const both = () => Promise.all([proof, bearer].map(one => statusOf('/_api/session', one)));
+  expect(await both()).toEqual([200, 200]);
+  expect(await statusOf('/_api/token', bearer)).toBe(401);
+  skip(60_000);
+  expect(await both()).toEqual([401, 200]);
+});

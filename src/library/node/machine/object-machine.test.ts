@@ -141,3 +141,30 @@ test.each([
       });
   },
 );
+
+test("a command's helper that uses `machine.state` works on the command's own state", async () => {
+  const shop = () => {
+    const sell = (item: object) => machine.state.sold.push(item);
+    const total = (): number => machine.state.total;
+    const machine = objectMachine({
+      state: { total: 0, stock: [{ id: 1 }, { id: 2 }], sold: [] as object[] },
+      commands: {
+        sell(state): number {
+          state.total += 5;
+          sell(state.stock.pop()!);
+          if (total() > 5) throw new Error('over the limit');
+          return total();
+        },
+      },
+    });
+    return machine;
+  };
+  await using cluster = await testCluster(1, { machine: shop });
+  expect(await cluster.propose({ type: 'sell' })).toBe(5);
+  await expect(cluster.propose({ type: 'sell' })).rejects.toThrow('over the limit');
+  expect(await cluster.read(({ state }) => structuredClone(state))).toEqual({
+    total: 5,
+    stock: [{ id: 1 }],
+    sold: [{ id: 2 }],
+  });
+});

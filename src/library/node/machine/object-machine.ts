@@ -97,7 +97,16 @@ export function objectMachine<State extends object, Handlers extends CommandHand
         const types = Object.keys(commands).join(', ');
         throw new Error(`there is no command of the type ${show(type)}. The types are ${types}.`);
       }
-      const run = (on: State) => commands[type]!(on, command as never, commandContext(context));
+      const run = (on: State) => {
+        const plain = state;
+        // A helper of the command may read or change `machine.state`, which must then be the same view.
+        state = on;
+        try {
+          return commands[type]!(on, command as never, commandContext(context));
+        } finally {
+          state = plain;
+        }
+      };
       const isDirect = context.stamp?.extraSeed === undefined || context.isDirect;
       return isDirect ? run(state) : runOnDraft(state, run);
     },

@@ -1,6 +1,7 @@
 // Random commands on a draft, against the same commands on a plain copy of the state.
 
-import { types } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
+import { serialize } from 'node:v8';
 import { expect, test } from 'vitest';
 import { Dice } from '../../../../../test/support/dice.ts';
 import { seedRange } from '../../../../../test/support/proof.ts';
@@ -35,6 +36,17 @@ const childrenOf = (at: Any): Any[] =>
   at instanceof Map || at instanceof Set ? [...at.values()] : Object.values(at);
 const isLeaf = (at: Any) => typeof at !== 'object' || at instanceof Date || ArrayBuffer.isView(at);
 
+/** The codec asks a map or set for its type, which would end the attempt, so it gets a copy. */
+const textOf = (value: Any) => jsonTextOf(copyOf(value));
+
+function copyOf(at: Any): Any {
+  if (at === null || isLeaf(at)) return at;
+  if (Array.isArray(at)) return at.map(copyOf);
+  if (at instanceof Map) return new Map(copyOf([...at]));
+  if (at instanceof Set) return new Set(copyOf([...at]));
+  return Object.fromEntries(copyOf(Object.entries(at)));
+}
+
 /** One operation on a random part of the state. Returns what it has seen. */
 function step(state: Any, r: Dice): unknown {
   let at = state;
@@ -56,7 +68,7 @@ function step(state: Any, r: Dice): unknown {
       () => at.splice(i),
       () => at.splice(i, r.between(0, 2), value),
       () => at.reverse(),
-      () => at.sort((a: Any, b: Any) => (jsonTextOf(a) < jsonTextOf(b) ? -1 : 1)),
+      () => at.sort((a: Any, b: Any) => (textOf(a) < textOf(b) ? -1 : 1)),
       () => (at.length = Math.min(at.length, Math.abs(i))),
       () => (at[Math.min(at.length, Math.abs(i))] = value),
       () => at.push({ moved: [at.shift() ?? 0] }),
@@ -104,7 +116,7 @@ test.each(seedsIn(seedRange({ ci: '1', proof: '1-200' })))(
       for (let n = 2; n < 12; n++) {
         const run = (on: object, seen: string[], r = dice(n)) => {
           for (let left = r.between(0, 11); left > 0; left--)
-            seen.push(jsonTextOf(step(on, r) ?? null));
+            seen.push(textOf(step(on, r) ?? null));
           return [on];
         };
         const [seen, expected]: [string[], string[]] = [[], []];
@@ -143,6 +155,19 @@ test('a change within a frozen object is taken back too', () => {
 
 test.each<[string, (state: Any) => unknown]>([
   ['structuredClone()', state => structuredClone(state.list)],
+  [
+    'a fallback for structuredClone()',
+    state => {
+      try {
+        state.copy = structuredClone(state.queue);
+      } catch {
+        state.copy = JSON.parse(JSON.stringify(state.queue));
+      }
+    },
+  ],
+  ['serialize() of node:v8', state => serialize(state.list)],
+  ['a deep comparison of a map', state => isDeepStrictEqual(state.queue, new Map())],
+  ['a deep comparison with a map', state => isDeepStrictEqual(new Map(), state.queue)],
   ['Object.freeze()', state => Object.freeze(state.list)],
   ['a frozen object that holds a part of the state', state => Object.freeze([state.list])],
   ['an instance of a class', state => (state.url = new URL('http://a'))],
@@ -164,11 +189,12 @@ test.each<[string, (state: Any) => unknown]>([
 ])('a command with %s is left to a direct run, with the state unchanged', (_, command) => {
   const state = { list: [1], queue: new Map(Array.from({ length: 2000 }, (_, i) => [i, i])) };
   const before = structuredClone(state);
+  const clone = structuredClone;
   let thrown: unknown;
   try {
     runOnDraft(state, on => on.list.push(2) && command(on));
   } catch (error) {
     thrown = error;
   }
-  expect([thrown, state]).toEqual([RUN_DIRECTLY, before]);
+  expect([thrown, state, structuredClone]).toEqual([RUN_DIRECTLY, before, clone]);
 });

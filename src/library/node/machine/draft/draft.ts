@@ -16,14 +16,32 @@ export function runOnDraft<State extends object>(
   command: (state: State) => unknown,
 ): unknown {
   const draft = new Draft();
+  const clone = Reflect.get(globalThis, 'structuredClone') as (...given: unknown[]) => unknown;
+  // structuredClone() refuses a proxy without calling any trap, and the command may catch that error.
+  Reflect.set(globalThis, 'structuredClone', (...given: unknown[]) => {
+    try {
+      return clone(...given);
+    } catch (error) {
+      draft.hasGivenUp = true;
+      throw error;
+    }
+  });
   try {
     return draft.commit(command(draft.view(state) as State));
   } catch (error) {
     draft.abort();
-    // structuredClone() and other native functions refuse a proxy.
-    const isOfView = isApplyBug(error) || (error as Error | null)?.name === 'DataCloneError';
-    throw draft.hasGivenUp || isOfView ? RUN_DIRECTLY : error;
+    throw draft.hasGivenUp || isOfView(error) ? RUN_DIRECTLY : error;
+  } finally {
+    Reflect.set(globalThis, 'structuredClone', clone);
   }
+}
+
+/** Native functions refuse a proxy with a TypeError, and V8's serializer with an error that only its message identifies. */
+function isOfView(error: unknown): boolean {
+  const message = (error as Error | null)?.message;
+  return (
+    isApplyBug(error) || (typeof message === 'string' && message.endsWith('could not be cloned.'))
+  );
 }
 
 class Draft implements ViewHost {

@@ -9,6 +9,8 @@ export const TARGET: unique symbol = Symbol('target');
 const SKIPPED_KEYS_MAX = 1_000_000;
 
 export interface ViewHost {
+  /** Whether the attempt is void, however it ends. */
+  hasGivenUp: boolean;
   /** Converts a value of the state for the command. */
   view(value: unknown): unknown;
   /** Converts a value of the command for the state. */
@@ -197,6 +199,8 @@ export class CollectionHandler extends Handler implements ProxyHandler<Collectio
 
   get(target: Collection, key: Key, view: Collection): unknown {
     if (key === TARGET) return target;
+    // A generic helper such as isDeepStrictEqual() asks for the type, and would then take the proxy for an empty object.
+    if (key === Symbol.toStringTag || key === 'constructor') this.host.hasGivenUp = true;
     if (key === 'size') return target.size + this.#overlay.growth;
     const value = (target as unknown as Fields)[key];
     if (typeof value !== 'function' || key in Object.prototype) return value;

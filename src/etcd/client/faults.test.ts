@@ -169,14 +169,20 @@ test.each([
 });
 
 test.each([
-  [{ credentials: {} }, 'no option credentials, and ignores it. Use tls.'],
+  [{ credentials: {} }, 'no option credentials. Use tls'],
   [{ tls: { nosuch: 1 } }, 'no option tls.nosuch'],
   [{ repeat: true }, "repeat must be 'safe' or 'always'"],
   [{ auth: { user: 'a' } }, 'auth needs a username and a password'],
-])('the options %j give a warning', (options, text) => {
-  const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  new EtcdClient({ endpoints: ['h:1'], ...(options as object) });
-  expect(warning.mock.calls).toEqual([[expect.stringContaining(text), 'KontikiWarning']]);
+  [{ auth: { username: 'a', password: undefined } }, 'auth needs a username and a password'],
+  [{ auth: 'root:secret' }, 'auth needs a username and a password'],
+])('the options %j are not ignored', (options, text) => {
+  expect(() => new EtcdClient({ endpoints: ['h:1'], ...(options as object) })).toThrow(text);
+});
+
+test('auth from two unset variables means no user', async () => {
+  const auth = { username: undefined, password: undefined } as never;
+  await using client = new EtcdClient({ endpoints: ['h:1'], auth });
+  expect(client).toBeDefined();
 });
 
 test("members come and go beside the given endpoints, but none without TLS or as another machine's localhost", () => {

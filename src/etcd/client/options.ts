@@ -73,16 +73,20 @@ const EQUIVALENT_OPTIONS = new Map(
   }),
 );
 
-/** Throws for unusable options. Other mistakes only get a warning, so that existing programs keep running. */
+/** Throws for unusable or unknown options. A client that ignored `credentials` would send its password in the clear. */
 export function checkedOptions(options: ClientOptions): ClientOptions {
   checkEndpoints(options);
-  warnOfUnknown('', options, NAMES);
-  warnOfUnknown('tls.', options.tls, TLS_NAMES);
-  warnOfUnknown('channel.', options.channel, CHANNEL_NAMES);
+  checkKnown('', options, NAMES);
+  checkKnown('tls.', options.tls, TLS_NAMES);
+  checkKnown('channel.', options.channel, CHANNEL_NAMES);
   if (!isRepeat(options.repeat))
-    warn(`repeat must be 'safe' or 'always', not ${options.repeat}: 'safe' is used.`);
-  if (options.auth && !isUser(options.auth))
-    warn('auth needs a username and a password, both strings: the client will not authenticate.');
+    throw invalid(`repeat must be 'safe' or 'always', not ${options.repeat}`);
+  // Two unset variables mean no user, as on a laptop.
+  const hasAuth = Object.values(options.auth || {}).some(value => value !== undefined);
+  if (hasAuth && !isUser(options.auth))
+    throw invalid(
+      'auth needs a username and a password, both strings. To connect without a user, leave auth out',
+    );
   return options;
 }
 
@@ -111,13 +115,13 @@ function checkEndpoints(
   throw invalid(`${problem}: new EtcdClient({ endpoints: ['127.0.0.1:2379'] })`);
 }
 
-function warnOfUnknown(path: string, options: object | undefined, known: readonly string[]): void {
+function checkKnown(path: string, options: object | undefined, known: readonly string[]): void {
   for (const name of Object.keys(options ?? {})) {
     if (known.includes(name)) continue;
     const next = EQUIVALENT_OPTIONS.has(name)
-      ? `Use ${EQUIVALENT_OPTIONS.get(name)}.`
-      : `The valid options are ${known.join(', ')}.`;
-    warn(`the client has no option ${path}${name}, and ignores it. ${next}`);
+      ? `Use ${EQUIVALENT_OPTIONS.get(name)}`
+      : `The valid options are ${known.join(', ')}`;
+    throw invalid(`the client has no option ${path}${name}. ${next}`);
   }
 }
 

@@ -226,16 +226,15 @@ describe('changes({ after })', () => {
   });
 });
 
-test('changes(), read() and session() warn once of an unknown option', async () => {
+test('changes() refuses an unknown option, and read() and session() warn once', async () => {
   const cluster = await new Cluster().up(...ALL);
   const node = await cluster.leader();
   for (let i = 0; i < 2; i++) {
-    node.changes({ from: 1 } as never);
+    expect(() => node.changes({ from: 1 } as never)).toThrow('no option from');
     node.session({ timeout: 1 } as never);
     await cluster.run(node.read(() => 0, { stale: true } as never));
   }
   expect(cluster.log.flatMap(line => /unknown option (\w+ of \S+)/.exec(line)?.[1] ?? [])).toEqual([
-    'from of changes().',
     'timeout of session().',
     'stale of read().',
   ]);

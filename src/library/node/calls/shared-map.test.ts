@@ -85,16 +85,11 @@ test('a map outlives its nodes, and refuses what it can not keep', async () => {
   await cluster.close();
 });
 
-test('an unknown option is ignored, and the log says so once', async () => {
+test('a write with an unknown option is refused', async () => {
   const alone = new NodeCluster();
   await alone.found(1);
-  const set = (value: number) =>
-    alone
-      .node(1)
-      .map('m')
-      .set('k', value, { ttlMs: 5 } as object);
-  await alone.run(Promise.all([set(1), set(2)]));
-  expect(await alone.run(alone.node(1).map('m').get('k'))).toBe(2);
-  expect(alone.log.filter(line => line.includes('unknown option ttlMs'))).toHaveLength(1);
+  const map = alone.node(1).map('m');
+  await expect(map.set('k', 1, { ttlMs: 5 } as object)).rejects.toThrow('no option ttlMs');
+  expect(await alone.run(map.get('k'))).toBeUndefined();
   await alone.close();
 });

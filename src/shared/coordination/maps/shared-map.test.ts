@@ -74,7 +74,7 @@ test('a watch ends with the error of its node', async () => {
 /** A process warns of each name only once. */
 let unknownOptions = 0;
 
-test('each call refuses a key that is no string, and warns of an unknown option', async () => {
+test('each call refuses a key that is no string, and a write an unknown option', async () => {
   const { map, store, warn } = open();
   for (const name of ['', 5]) expect(() => new SharedMap(store, name as string)).toThrow('a name');
   const calls = [
@@ -86,7 +86,8 @@ test('each call refuses a key that is no string, and warns of an unknown option'
   for (const [i, call] of calls.entries()) {
     await expect(call(5 as never, {})).rejects.toThrow('a map key must be a string');
     const option = `unknown${unknownOptions++}`;
-    await call('', { timeoutMs: 1, [option]: 1 });
-    expect(warn.mock.calls[i]).toEqual([expect.stringContaining(option)]);
+    const answer = call('', { timeoutMs: 1, [option]: 1 });
+    if (i > 0) await expect(answer).rejects.toThrow(`no option ${option}`);
+    else expect(warn.mock.calls).toEqual([[expect.stringContaining(option)]]);
   }
 });

@@ -65,12 +65,12 @@ export class SharedMap<T> {
     await this.#store.write(
       this.#checkedKey(key),
       this.#encoded(value),
-      this.#checkedOptions(options),
+      this.#writeOptions(options),
     );
   }
 
   async delete(key: string, options: CallOptions = {}): Promise<void> {
-    await this.#store.write(this.#checkedKey(key), undefined, this.#checkedOptions(options));
+    await this.#store.write(this.#checkedKey(key), undefined, this.#writeOptions(options));
   }
 
   /**
@@ -85,7 +85,7 @@ export class SharedMap<T> {
   ): Promise<boolean> {
     const from = this.#encoded(expected);
     const to = this.#encoded(value);
-    return this.#store.writeIf(this.#checkedKey(key), from, to, this.#checkedOptions(options));
+    return this.#store.writeIf(this.#checkedKey(key), from, to, this.#writeOptions(options));
   }
 
   /**
@@ -110,6 +110,15 @@ export class SharedMap<T> {
   #checkedOptions(options: CallOptions, names: readonly string[] = OPTIONS): CallOptions {
     warnOfUnknown(options, names, 'a map call', text => this.#store.warn?.(text));
     return options;
+  }
+
+  /** With an ignored `ttlMs` or `lock`, the key would never expire, or the write would not be fenced. */
+  #writeOptions(options: CallOptions): CallOptions {
+    const unknown = Object.keys(options ?? {}).find(name => !OPTIONS.includes(name));
+    if (unknown === undefined) return options;
+    throw this.#store.invalid(
+      `a write to a map has no option ${unknown}. The valid options are ${OPTIONS.join(', ')}.`,
+    );
   }
 
   #checkedKey(key: string): string {

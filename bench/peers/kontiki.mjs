@@ -9,6 +9,8 @@ async function openNode({ library, directory, ...options }) {
   const { createNode, fileStorage, joinCluster, tcpTransport } = await import(library);
   if (options.store)
     return joinCluster({ name: 'bench', secret: SECRET, handleSignals: false, ...options });
+  // The benchmarks also run earlier releases, which lack the option.
+  process.env.KONTIKI_IN_MEMORY = 'true';
   return createNode({
     ...options,
     ...(directory && { storage: fileStorage(directory) }),

@@ -1,9 +1,9 @@
 // The manual's steps for nodes of joinCluster({ dataDir }), by variables and commands alone, on real files and sockets.
 
-import { cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { backupDirectory } from '../../src/library/entry/index.ts';
+import { backupDirectory, joinCluster } from '../../src/library/entry/index.ts';
 import { openPlanned } from '../../src/library/entry/join/open-planned.ts';
 import type { AnyJoinOptions, Variables } from '../../src/library/entry/join/options.ts';
 import { planJoin } from '../../src/library/entry/join/plan.ts';
@@ -222,15 +222,20 @@ describe('nodes with disks', { timeout: 180_000 }, () => {
     },
   );
 
-  test.each(['.next/standalone/data', 'dist/data', 'distance/data'])(
-    'warn if %s is in the output of a build',
-    async path => {
-      const service = await Service.of(1);
-      service.options = () => ({ dataDir: join(service.directory, path) });
-      await service.start([0]);
-      expect(service.log.includes('the next build may delete')).toBe(path !== 'distance/data');
-    },
-  );
+  test('refuse a new directory in the output of a build, and open one that has data', async () => {
+    const service = await Service.of(1);
+    const [outside, inside] = [join(service.directory, 'moved'), join(service.directory, '.next')];
+    const inBuild = joinCluster({ name: 'built', dataDir: inside, oneMachine: true });
+    await expect(inBuild).rejects.toThrow('the next build may delete');
+    const options = { name: 'built', oneMachine: true, logger: {} };
+    {
+      await using node = await joinCluster({ ...options, dataDir: outside });
+      await node.map('kept').set('key', 1);
+    }
+    renameSync(outside, inside);
+    await using node = await joinCluster({ ...options, dataDir: inside });
+    expect(await node.map('kept').get('key')).toBe(1);
+  });
 });
 
 // A program that awaits either of these at its start exits at once. Without the marker, each start would end the same way.

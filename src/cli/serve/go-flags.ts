@@ -1,6 +1,7 @@
 // Parses Go-style flags, as etcd does: -x v, --x v, --x=v, and booleans without a value. Stricli, which the other
 // commands use, does not support the single-dash long flags found in scripts and manifests written for etcd.
 
+import { isForOthers } from '../../core/base/known-variables.ts';
 import { splitList } from '../../etcd/server/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { closest, parseDuration } from '../terminal/values.ts';
@@ -62,9 +63,6 @@ export interface EnvironmentFlags {
   readonly unknown: readonly string[];
 }
 
-/** Variables of the other commands. */
-const NOT_FLAGS = new Set(['KONTIKI_ENDPOINTS', 'KONTIKI_CACERT', 'KONTIKI_CERT', 'KONTIKI_KEY']);
-
 /** Reads flags from the environment. `ETCD_DATA_DIR` sets --data-dir, and `KONTIKI_DATA_DIR` overrides it. */
 export function environmentFlags(
   env: Readonly<Partial<Record<string, string>>>,
@@ -74,7 +72,7 @@ export function environmentFlags(
   const unknown: string[] = [];
   for (const prefix of ['ETCD_', 'KONTIKI_']) {
     for (const [variable, text] of Object.entries(env)) {
-      if (!variable.startsWith(prefix) || NOT_FLAGS.has(variable)) continue;
+      if (!variable.startsWith(prefix) || isForOthers(variable, text)) continue;
       const name = variable.slice(prefix.length).toLowerCase().replaceAll('_', '-');
       const isRead = names.has(name) && (prefix !== 'ETCD_' || FLAGS_WITH_ETCD_VARIABLE.has(name));
       if (!isRead) unknown.push(variable);

@@ -1,11 +1,22 @@
 // The value of an environment variable, for the library and the server. `docker run --env-file`, systemd and the forms of
 // hosting platforms pass on quotes, spaces and comments that a shell would remove.
 
-/** Removes spaces and one pair of quotes around a value, and a comment that follows a space. */
+import { wrongValue } from './check-options.ts';
+
+/** Removes spaces and one pair of quotes around a value, and each comment from a space and `#` to the end of its line. */
 export function plainValue(text: string): string {
   const trimmed = text.trim();
   const quoted = /^(["'])(.*?)\1(\s+#.*)?$/s.exec(trimmed);
-  return quoted?.[2] ?? trimmed.replace(/(^|\s+)#.*$/s, '');
+  return quoted?.[2] ?? trimmed.replace(/(^|\s+)#.*/g, '').trim();
+}
+
+/** The value of a variable that is on or off. Undefined if it is unset or empty. */
+export function switchValue(name: string, value: string | undefined): boolean | undefined {
+  const text = plainValue(value ?? '');
+  if (text === '') return undefined;
+  if (/^(true|1|yes|on)$/i.test(text)) return true;
+  if (/^(false|0|no|off)$/i.test(text)) return false;
+  throw wrongValue(name, text, 'true or false');
 }
 
 /**

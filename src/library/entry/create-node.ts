@@ -2,8 +2,16 @@
 
 import { checkSignal } from '../../core/base/call.ts';
 import { checkNames } from '../../core/base/check-options.ts';
+import {
+  LIBRARY_VARIABLES,
+  RUN_VARIABLES,
+  unknownVariableWarnings,
+} from '../../core/base/known-variables.ts';
+import { logTo } from '../../core/base/log.ts';
 import { checkNodeVersion } from '../../core/base/system-node-version.ts';
+import { switchValue } from '../../core/base/variables.ts';
 import type { InstanceOptions } from '../instances/base/options.ts';
+import { forgetsUnasked, forgottenStateError } from '../instances/open/system-instance-checks.ts';
 import { openSystemInstance } from '../instances/open/system-instances.ts';
 import { type NoMachine, noMachine } from '../node/interfaces/no-machine.ts';
 import type {
@@ -36,7 +44,14 @@ export interface InstanceNodeOptions<M extends AnyStateMachine>
    * address without a time limit, and health() gives the reason. Default true: it waits up to 60 seconds, then rejects.
    */
   readonly waitForAddress?: boolean;
+  /**
+   * Accepts that a state machine, maps and stored schedules end with the last process, which a deployment without a store
+   * otherwise refuses. Default: `KONTIKI_IN_MEMORY`.
+   */
+  readonly inMemory?: boolean | undefined;
 }
+
+const GUARD = 'KONTIKI_REFUSE_EMPTY_CLUSTER';
 
 type NamedNodeOptions = Omit<NodeOptions<AnyStateMachine>, 'machine'>;
 type AnyInstanceOptions = Omit<InstanceNodeOptions<AnyStateMachine>, 'machine'>;
@@ -60,13 +75,23 @@ export function createNode(
 export async function createNode(
   options: NamedNodeOptions | AnyInstanceOptions,
 ): Promise<KontikiNode<AnyStateMachine>> {
+  const node = await createUnreported(options);
+  // The program may read the variables of joinCluster() and `kontiki run` itself.
+  for (const text of unknownVariableWarnings(process.env, [...LIBRARY_VARIABLES, ...RUN_VARIABLES]))
+    if (options.logger?.warn === undefined) systemSurroundings.warn?.(text);
+    else logTo(options.logger)('warn', text);
+  return node;
+}
+
+/** createNode() for a caller that has reported the unknown variables itself. */
+export async function createUnreported(
+  options: NamedNodeOptions | AnyInstanceOptions,
+): Promise<KontikiNode<AnyStateMachine>> {
   checkNodeVersion();
   const signal = options?.signal;
   checkSignal(signal);
   signal?.throwIfAborted();
-  const node = await (isInstanceOptions(options)
-    ? openSystemInstance({ machine: noMachine(), ...options })
-    : openNamed(options));
+  const node = await (isInstanceOptions(options) ? openInstance(options) : openNamed(options));
   if (signal?.aborted === true) await node.close();
   signal?.throwIfAborted();
   signal?.addEventListener('abort', () => void node.close(), { once: true });
@@ -80,12 +105,23 @@ function isInstanceOptions(
   return Object.hasOwn(options ?? {}, 'instances');
 }
 
+async function openInstance(given: AnyInstanceOptions): Promise<KontikiNode<AnyStateMachine>> {
+  const { inMemory: _, ...options } = given;
+  const forgets = forgetsUnasked(given);
+  if (forgets && 'machine' in options) throw forgottenStateError('the data of the state machine');
+  const node = await openSystemInstance({ machine: noMachine(), ...options });
+  if (forgets) node.refuseState(forgottenStateError);
+  return node;
+}
+
 async function openNamed(given: NamedNodeOptions): Promise<KontikiNode<AnyStateMachine>> {
   checkNames(given, [...OPEN_OPTIONS, 'signal', 'thread', 'instances']);
   const { signal, thread, ...rest } = given;
   checkThread(thread);
+  const refuseEmptyCluster =
+    rest.refuseEmptyCluster ?? switchValue(GUARD, process.env[GUARD]) ?? false;
   return openFixedNode(
-    { machine: noMachine(), ...rest },
+    { machine: noMachine(), ...rest, refuseEmptyCluster },
     { ...nodeSurroundings(), signal },
     thread,
   );

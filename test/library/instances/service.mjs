@@ -21,6 +21,7 @@ class Counter {
 const node = await createNode({
   cluster: 'orders',
   machine: new Counter(),
+  inMemory: true,
   address: ADDRESS,
   instances: ADDRESS
     ? dnsInstances('orders.test', Number(ADDRESS.split(':')[1]), { servers: [NAME_SERVER] })

@@ -37,7 +37,6 @@ async function development(app: Application): Promise<string> {
   const { journal } = app;
   const copy = app.checkOut('development', 1);
   const port = (await freePorts(1))[0]!;
-  // A laptop needs no variable, but the proof may run in a container.
   const variables = {
     PORT: `${port}`,
     KONTIKI_PEERS: join(app.folder, 'peers'),

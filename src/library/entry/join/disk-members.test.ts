@@ -36,13 +36,13 @@ test('an id depends on neither the position nor the domain, nor on having peers'
   const { self, declared } = members(DEPLOYED);
   expect([self.address, declared?.length]).toEqual(['db-1.db:7000', 3]);
   for (const KONTIKI_PEERS of ['db-1.db', 'db-3, db-2 db-1.example.org:7000', undefined]) {
-    const variables = { KONTIKI_SECRET, KONTIKI_PEERS };
+    const variables = { KONTIKI_SECRET, KONTIKI_PEERS, NODE_ENV: 'test' };
     expect(members(variables, {}, 'DB-1.internal').self.id).toBe(self.id);
   }
 });
 
 test('a laptop, or a process that is declared to be the only one, has no peers', () => {
-  expect(members({}).declared).toBeNull();
+  expect(members({ NODE_ENV: 'development' }).declared).toBeNull();
   expect(members({ NODE_ENV: 'production', KONTIKI_ONE_MACHINE: 'true' }).declared).toBeNull();
 });
 
@@ -54,6 +54,12 @@ test('the address chooses the entry, and loopback needs no secret', () => {
 
 test.each([
   [{ KONTIKI_PEERS: '' }, {}, 'each would have data of its own'],
+  [{ KONTIKI_PEERS: '', NODE_ENV: undefined }, {}, 'KONTIKI_ONE_MACHINE=true'],
+  [
+    { KONTIKI_PEERS: '', KONTIKI_ADDRESS: 'db-1', KONTIKI_ONE_MACHINE: '1' },
+    {},
+    'a cluster of its own',
+  ],
   [{ KONTIKI_PEERS: 'db-peers' }, {}, 'a DNS name of all replicas does not work'],
   [
     { KONTIKI_PEERS: 'db-0.db,db-10.db' },

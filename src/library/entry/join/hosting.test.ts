@@ -48,7 +48,9 @@ test.each([
 });
 
 test("a laptop with Vercel's variables gets no warning", () => {
-  expect(plan({ VERCEL: '1', VERCEL_ENV: 'development' }).warnings).toEqual([]);
+  expect(
+    plan({ VERCEL: '1', VERCEL_ENV: 'development', NODE_ENV: 'development' }).warnings,
+  ).toEqual([]);
 });
 
 test('on Cloud Run, the error and the set-up name the flag that keeps the processor', () => {

@@ -75,14 +75,3 @@ export function throttlingText(variables: Variables): string | null {
     ? `on Cloud Run ${harm}, except with --no-cpu-throttling and --min-instances=1`
     : null;
 }
-
-/** The folders that common build tools and package managers replace. */
-const BUILD_OUTPUT =
-  /^.*?[\\/](\.next|\.nuxt|\.output|\.svelte-kit|\.vercel|dist|build|node_modules)(?=[\\/]|$)/;
-
-/** Next.js's standalone server changes into its build's folder, so even a plain relative path can be there. */
-export function buildOutputWarning(absoluteDataDir: string): string | null {
-  const [folder] = BUILD_OUTPUT.exec(absoluteDataDir) ?? [];
-  if (folder === undefined) return null;
-  return `the data directory ${absoluteDataDir} is inside ${folder}, which the next build may delete. Stop the node, move the directory elsewhere, and set dataDir to its absolute path.`;
-}

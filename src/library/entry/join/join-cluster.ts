@@ -41,21 +41,25 @@ export async function joinCluster(options: object): Promise<KontikiNode<AnyState
   return (await join(options as AnyJoinOptions)).node;
 }
 
-export async function join(options: AnyJoinOptions): Promise<Joined> {
+/** @param ownVariables The KONTIKI_* variables that the caller has read itself. */
+export async function join(
+  options: AnyJoinOptions,
+  ownVariables?: readonly string[],
+): Promise<Joined> {
   checkNodeVersion();
   checkJoinOptions(options);
   for (;;) {
     const known = processState().joined.get(options.name);
-    if (known === undefined) return open(options);
+    if (known === undefined) return open(options, ownVariables);
     const node = await known.node;
     if (!node.isClosing) return checkedAgainst(known, options);
     await node.closed.catch(() => {});
   }
 }
 
-function open(given: AnyJoinOptions): Joined {
+function open(given: AnyJoinOptions, ownVariables?: readonly string[]): Joined {
   const { joined } = processState();
-  const plan = planJoin(given, systemPlatform());
+  const plan = planJoin(given, systemPlatform(), ownVariables);
   // biome-ignore lint/suspicious/noConsole: unlike a direct write, it survives a closed pipe.
   const print = (text: string) => console.error(`kontiki: ${text}`);
   // Elections and changes of the members are routine for instances, but not for nodes with disks.

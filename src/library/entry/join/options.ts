@@ -64,6 +64,8 @@ export interface JoinOptions<M extends AnyStateMachine = NoMachine>
   readonly checkpoint?: Omit<CheckpointSettings, 'store' | 'requireLease'> | undefined;
   /** Declares that all processes of the service run on this machine, or in this container. Default: `KONTIKI_ONE_MACHINE`. */
   readonly oneMachine?: boolean | undefined;
+  /** Accepts that a state machine, maps and stored schedules end with the last process, which a deployment without a store or `dataDir` otherwise refuses. Default: `KONTIKI_IN_MEMORY`. */
+  readonly inMemory?: boolean | undefined;
   /** A `client` uses a running cluster, without a port, a vote or job runs. Default: `KONTIKI_ROLE`, or `member`. */
   readonly role?: 'member' | 'client' | undefined;
   /** With false, this process runs no jobs. Default: `KONTIKI_RUN_JOBS`, or true. */
@@ -85,6 +87,7 @@ export type Variables = Readonly<Record<string, string | undefined>>;
 
 const SWITCHES = [
   'oneMachine',
+  'inMemory',
   'runJobs',
   'isolated',
   'handleSignals',

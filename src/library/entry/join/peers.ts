@@ -54,6 +54,11 @@ export function isDirectory(peers: string): boolean {
 export function entriesOf(peers: string | readonly string[]): readonly string[] {
   // Splitting could separate a password from the text by which it is recognised.
   if (typeof peers === 'string' && mayHavePassword(peers)) throw wrongPeers(peers);
+  // A shell and xargs cut `a, b, c` to `a,`, and an unset variable in `$A,$B,$C` leaves a gap.
+  if (typeof peers === 'string' && /(^|,)\s*,|,\s*$/.test(peers))
+    throw invalid(
+      'peers (KONTIKI_PEERS) has a comma without an entry before or after it, so the list may have been cut, as a shell does at a space. Write all entries with one comma and no space between them, and no comma at the end.',
+    );
   const entries =
     typeof peers === 'string' ? peers.split(/[\s,]+/).filter(entry => entry !== '') : peers;
   if (!Array.isArray(entries) || entries.length === 0) throw wrongPeers(entries);

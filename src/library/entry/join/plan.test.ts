@@ -4,6 +4,7 @@ import type { Variables } from './options.ts';
 import { planJoin } from './plan.ts';
 
 const KONTIKI_SECRET = 'sixteen characters';
+const LAPTOP = { NODE_ENV: 'development' };
 const DEPLOYED = { NODE_ENV: 'production', KONTIKI_SECRET, KONTIKI_STORE: '/store' };
 
 function plan(variables: Variables, options = {}, machine = {}) {
@@ -11,15 +12,14 @@ function plan(variables: Variables, options = {}, machine = {}) {
   return planJoin({ name: 'orders', ...options }, platform);
 }
 
-test.each([undefined, '', 'development', 'test'])(
-  'a laptop with NODE_ENV=%s needs nothing',
-  mode => {
-    expect(plan({ NODE_ENV: mode }).peers).toBe('project');
-  },
-);
+test.each(['development', 'test', '"local"'])('a laptop with NODE_ENV=%s needs nothing', mode => {
+  expect(plan({ NODE_ENV: mode }).peers).toBe('project');
+});
 
 test.each([
   ['with NODE_ENV=production', { NODE_ENV: 'production' }, {}],
+  ['without NODE_ENV=development', {}, {}],
+  ['without NODE_ENV=development', { NODE_ENV: '' }, {}],
   ['with NODE_ENV=staging', { NODE_ENV: 'staging' }, {}],
   ['on Heroku', { DYNO: 'web.1', NODE_ENV: 'development' }, {}],
   ['in a container', { CI: 'true', NODE_ENV: 'test' }, { isContainer: true }],
@@ -41,24 +41,27 @@ test.each([
   ['orders-peers', 'peers from the DNS name orders-peers, port 7000'],
   [' orders.internal.:7100\n', 'peers from the DNS name orders.internal., port 7100'],
   ['_peers._tcp.orders', 'peers from the DNS name _peers._tcp.orders'],
-  ['a, b:1 [fd00::1]:2,fd00::2,a,', 'peers a:7000, b:1, [fd00::1]:2, [fd00::2]:7000'],
+  ['a, b:1 [fd00::1]:2,fd00::2,a', 'peers a:7000, b:1, [fd00::1]:2, [fd00::2]:7000'],
+  ['# all\na, # first\r\n# x,\nb,\nc # last', 'peers a:7000, b:7000, c:7000'],
   ['10.0.0.1', 'peers 10.0.0.1:7000'],
   ['/run/my orders', 'peers on this machine only (/run/my orders)'],
 ])('KONTIKI_PEERS=%j', (KONTIKI_PEERS, description) => {
   expect(plan({ ...DEPLOYED, KONTIKI_PEERS }).peers).toMatchObject({ description });
 });
 
-test.each(['http://a:7000', 'a:0', 'a:70000', ',', '"a"', 'run/orders'])(
-  '%s are no peers',
-  peers => {
-    expect(() => plan(DEPLOYED, { peers })).toThrow('must be a DNS name');
-  },
-);
+test.each(['http://a:7000', 'a:0', 'a:70000', '"a"', 'run/orders'])('%s are no peers', peers => {
+  expect(() => plan(DEPLOYED, { peers })).toThrow('must be a DNS name');
+});
+
+test.each(['a,', 'a,b, # c', ',b,c', 'a, ,c', ','])('the list %j is incomplete', KONTIKI_PEERS => {
+  for (const options of [{}, { dataDir: 'data', address: 'a' }])
+    expect(() => plan({ KONTIKI_SECRET, KONTIKI_PEERS }, options)).toThrow('may have been cut');
+});
 
 test('only peers on loopback work without a secret or certificates', () => {
   const loopback = ['localhost:1', '127.0.0.2:1', '[::1]:1'];
   for (const peers of [loopback, './peers', localInstances('peers')])
-    expect(plan({}, { peers }).options.secret).toBeUndefined();
+    expect(plan(LAPTOP, { peers }).options.secret).toBeUndefined();
   for (const peers of ['app', [...loopback, '10.0.0.1:1'], () => loopback]) {
     expect(() => plan({ KONTIKI_SECRET: '' }, { peers })).toThrow('need a secret');
     expect(plan({ KONTIKI_SECRET_FILE: 'f' }, { peers }).options.secret).toEqual({ file: 'f' });
@@ -70,6 +73,7 @@ test('only peers on loopback work without a secret or certificates', () => {
 test.each([
   [{ KONTIKI_PEERS: 'localhost:1,localhost:2' }, 'needs three replicas'],
   [{ KONTIKI_ONE_MACHINE: '1' }, 'PrivateTmp'],
+  [{ KONTIKI_ISOLATED: 'true', NODE_ENV: 'production' }, 'KONTIKI_ISOLATED=force'],
   [{ KONTIKI_RUN_JOBS: 'nope' }, 'true or false'],
   [{ KONTIKI_ROLE: 'worker' }, 'member or client'],
   [{ KONTIKI_SECRET, KONTIKI_SECRET_FILE: 'f' }, 'both set'],
@@ -84,8 +88,9 @@ test('an option wins over its variable, unless it is undefined', () => {
 });
 
 test.each([
-  [{ KONTIKI_ISOLATED: 'true' }, true],
-  [{ NEXT_PHASE: 'phase-production-build' }, false],
+  [{ KONTIKI_ISOLATED: 'true', NODE_ENV: 'test' }, true],
+  [{ KONTIKI_ISOLATED: 'force' }, true],
+  [{ NEXT_PHASE: 'phase-production-build', KONTIKI_ISOLATED: 'true' }, false],
 ])('with %j nothing of production is touched', (variables, runJobs) => {
   const given = { peers: 'app', store: '/other', backups: {} };
   expect(plan({ ...DEPLOYED, ...variables }, given)).toEqual({
@@ -115,7 +120,7 @@ test('a rehearsal runs jobs only with the option, whatever the variable says', (
 
 test('KONTIKI_REHEARSAL makes a rehearsal, and never ends one', () => {
   const optionsOf = (KONTIKI_REHEARSAL: string, rehearsal: boolean) =>
-    plan({ KONTIKI_REHEARSAL }, { dataDir: 'data', backups: { rehearsal } }).options;
+    plan({ ...LAPTOP, KONTIKI_REHEARSAL }, { dataDir: 'data', backups: { rehearsal } }).options;
   for (const options of [optionsOf('true', false), optionsOf('false', true)])
     expect(options).toMatchObject({ backups: { rehearsal: true }, runJobs: false });
   expect(() => optionsOf('maybe', false)).toThrow('KONTIKI_REHEARSAL');
@@ -123,14 +128,32 @@ test('KONTIKI_REHEARSAL makes a rehearsal, and never ends one', () => {
 
 test("a store of the application's own does not choose the peers", () => {
   const options = { store: { saveLease() {} } };
-  expect(plan({}, options).peers).toBe('project');
+  expect(plan(LAPTOP, options).peers).toBe('project');
   expect(() => plan(DEPLOYED, options)).toThrow('two environments');
   expect(plan({ ...DEPLOYED, KONTIKI_ONE_MACHINE: '1' }, options).peers).toBe('machine');
 });
 
 test('a variable behind a byte order mark is named in a warning or refusal, without its value', () => {
-  const variables = { '\ufeffKONTIKI_STORE': 'hunter2' };
+  const variables = { ...LAPTOP, '\ufeffKONTIKI_STORE': 'hunter2' };
   const text = /^(?!.*hunter2).*KONTIKI_STORE is not set.*byte order mark/;
   expect(plan(variables).warnings).toEqual([expect.stringMatching(text)]);
   expect(() => plan({ ...variables, NODE_ENV: 'production' })).toThrow(text);
+});
+
+test('a variable that nobody reads is named in a warning or refusal, without its value', () => {
+  const text = /^(?!.*hunter2).*unrecognized environment variable KONTIKI_BACKUP,/;
+  expect(plan({ ...LAPTOP, KONTIKI_BACKUP: 'hunter2' }).warnings).toEqual([
+    expect.stringMatching(text),
+  ]);
+  expect(() => plan({ KONTIKI_BACKUP: 'hunter2' })).toThrow(text);
+});
+
+test('the variables of Kubernetes, of commands and of tests cause no warning', () => {
+  const { warnings } = plan({
+    ...{ ...LAPTOP, KONTIKI_ENDPOINTS: 'a:1', KONTIKI_SEED: '1', KONTIKI_EMPTY: '' },
+    ...{ KONTIKI_SERVICE_HOST: '10.0.0.1', KONTIKI_APP_SERVICE_PORT_HTTP: '80' },
+    ...{ KONTIKI_PORT: 'tcp://10.0.0.1:80', KONTIKI_PORT_80_TCP_ADDR: '10.0.0.1' },
+  });
+  expect(warnings).toEqual([]);
+  expect(plan({ ...LAPTOP, KONTIKI_PORT: '7000' }).warnings).toHaveLength(1);
 });

@@ -1,7 +1,7 @@
 // The environment variables that supply the options of joinCluster().
 
 import { invalid, wrongValue } from '../../../core/base/check-options.ts';
-import { literalValueWarning, plainValue } from '../../../core/base/variables.ts';
+import { literalValueWarning, plainValue, switchValue } from '../../../core/base/variables.ts';
 import { runsJobs } from '../../node/backups/options.ts';
 import type { AnyJoinOptions, Variables } from './options.ts';
 
@@ -30,7 +30,7 @@ export function withVariables(
     warnings.push(`${literalValueWarning(name)}.`);
     return literal;
   };
-  const flag = (name: string): boolean | undefined => parseFlag(name, text(name));
+  const flag = (name: string): boolean | undefined => switchValue(name, variables[name]);
   const secret = (): AnyJoinOptions['secret'] =>
     secretOf(
       text('KONTIKI_SECRET', value => !/^(""|'')$/.test(value)),
@@ -56,7 +56,7 @@ export function withVariables(
     oneMachine: given.oneMachine ?? flag('KONTIKI_ONE_MACHINE'),
     // A rehearsal often has a copy of production's variables, so only the option lets it run jobs.
     runJobs: given.runJobs ?? (runsJobs(base) && flag('KONTIKI_RUN_JOBS')),
-    isolated: given.isolated ?? flag('KONTIKI_ISOLATED'),
+    isolated: given.isolated ?? isIsolated(variables),
     ...(given.dataDir !== undefined && {
       refuseEmptyCluster: given.refuseEmptyCluster ?? flag('KONTIKI_REFUSE_EMPTY_CLUSTER'),
     }),
@@ -106,9 +106,13 @@ function secretOf(secret: string | undefined, file: string | undefined): AnyJoin
   throw invalid('KONTIKI_SECRET and KONTIKI_SECRET_FILE are both set. Keep one of them.');
 }
 
-function parseFlag(name: string, text: string | undefined): boolean | undefined {
-  if (text === undefined) return undefined;
-  if (/^(true|1|yes|on)$/i.test(text)) return true;
-  if (/^(false|0|no|off)$/i.test(text)) return false;
-  throw wrongValue(name, text, 'true or false');
+/** A production server that inherits the variable from a laptop's file would serve from a temporary state. */
+function isIsolated(variables: Variables): boolean | undefined {
+  const { KONTIKI_ISOLATED: value = '', NODE_ENV: mode = '' } = variables;
+  if (plainValue(value).toLowerCase() === 'force') return true;
+  const isOn = switchValue('KONTIKI_ISOLATED', value);
+  if (!isOn || !/^prod/i.test(plainValue(mode))) return isOn;
+  throw invalid(
+    'KONTIKI_ISOLATED is set with NODE_ENV=production, so this process would ignore its cluster and its data, and lose every write when it ends. Remove the variable. For a build or a test of a production build, set KONTIKI_ISOLATED=force.',
+  );
 }

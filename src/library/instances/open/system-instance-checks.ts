@@ -1,8 +1,9 @@
 // Checks at the start of an instance for set-ups that would lose state or run jobs twice without any error.
 
 import { existsSync } from 'node:fs';
-import { invalid } from '../../../core/base/check-options.ts';
+import { checkBoolean, invalid } from '../../../core/base/check-options.ts';
 import { systemClock } from '../../../core/base/system-clock.ts';
+import { plainValue, switchValue } from '../../../core/base/variables.ts';
 import { TimeLimit } from '../../node/backups/time-limit.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
@@ -76,6 +77,36 @@ function deployedPlace(env: NodeJS.ProcessEnv, isContainer: () => boolean): stri
 
 export function hostedPlatform(env: Readonly<Record<string, string | undefined>>): string | null {
   return Object.entries(PLATFORMS).find(([variable]) => env[variable])?.[1] ?? null;
+}
+
+/** Any other NODE_ENV is a deployment: `staging`, and none at all, as on a plain virtual machine. */
+export function isDevelopment(env: Readonly<Record<string, string | undefined>>): boolean {
+  return /^(dev|test|local)/i.test(plainValue(env['NODE_ENV'] ?? ''));
+}
+
+/** Whether a deployment would lose its state with its last process, although nobody has chosen that. */
+export function forgetsUnasked(
+  {
+    checkpoint,
+    role,
+    inMemory,
+  }: Pick<InstanceOptions<AnyStateMachine>, 'checkpoint' | 'role'> & {
+    readonly inMemory?: boolean | undefined;
+  },
+  env: NodeJS.ProcessEnv = process.env,
+): boolean {
+  checkBoolean('inMemory', inMemory);
+  // A client can't see whether its cluster has a store.
+  if (checkpoint !== undefined || role === 'client') return false;
+  const isChosen = inMemory ?? switchValue('KONTIKI_IN_MEMORY', env['KONTIKI_IN_MEMORY']);
+  return !(isChosen ?? (isDevelopment(env) && hostedPlatform(env) === null));
+}
+
+/** @param what The state that would be lost, such as `a map`. */
+export function forgottenStateError(what: string): Error {
+  return invalid(
+    `${what} would be lost when the last process stops, because this node has neither a store nor a disk. Set KONTIKI_STORE to a postgres:// URL or a directory that all replicas share (with createNode(): the option \`checkpoint\`). To accept the loss, as in development, set KONTIKI_IN_MEMORY=true. See docs/guide/join.md#in-production`,
+  );
 }
 
 export function hasContainerFile(): boolean {

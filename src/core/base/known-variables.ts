@@ -1,0 +1,44 @@
+// The KONTIKI_* variables, by their reader. The server's own follow from its flags.
+
+const names = (list: string): readonly string[] =>
+  list
+    .trim()
+    .split(/\s+/)
+    .map(name => `KONTIKI_${name}`);
+
+/** joinCluster() reads these, and serveRequests() the last two. */
+export const LIBRARY_VARIABLES = names(`
+  ADDRESS BACKUP_IGNORE_CLUSTERS IN_MEMORY ISOLATED ONE_MACHINE PEERS RECOVER_FROM REFUSE_EMPTY_CLUSTER REHEARSAL
+  RESTORE_FROM ROLE RUN_JOBS SECRET SECRET_FILE STORE ZONE ADMIN_PORT SQL_TOKEN`);
+
+/** `kontiki run` reads these beside the library's. */
+export const RUN_VARIABLES = names(`
+  BACKUP DATA_DIR NAME PEER_CERT_FILE PEER_KEY_FILE PEER_TRUSTED_CA_FILE RELEASE`);
+
+/** The variables of the other commands and of tests, which any process may inherit from a shell. */
+const INHERITED = names(`
+  CACERT CERT CONSOLE_HEADER CONSOLE_URL ENDPOINTS KEY LOCK_TOKEN PASSWORD SEED USER
+  APPLICATIONS BRIEF CHROMIUM COMBINATIONS COMMAND ETCD FUZZ_ROUNDS INSTALLERS NIGHT NO_SKIPS PLANTED PROOF
+  TEST_FROM_SOURCE TEST_SERVER`);
+
+/** Kubernetes adds these to every pod for each Service of the namespace, such as one named `kontiki`. */
+const SERVICE_LINK =
+  /_SERVICE_(HOST|PORT(_\w+)?)=|_PORT_\d+_(TCP|UDP|SCTP)(_[A-Z]+)?=|_PORT=(tcp|udp|sctp):/;
+
+/** Whether a variable is meant for another program, so that it is no mistake if this one does not read it. */
+export function isForOthers(name: string, value = ''): boolean {
+  return INHERITED.includes(name) || SERVICE_LINK.test(`${name}=${value}`);
+}
+
+/** One warning for each KONTIKI_* variable that has a value and no reader. It omits the value, which may be a secret. */
+export function unknownVariableWarnings(
+  variables: Readonly<Record<string, string | undefined>>,
+  known: readonly string[],
+): string[] {
+  return Object.entries(variables)
+    .filter(
+      ([name, value]) =>
+        value && /^KONTIKI_/i.test(name) && !known.includes(name) && !isForOthers(name, value),
+    )
+    .map(([name]) => `unrecognized environment variable ${name}, which has no effect here.`);
+}

@@ -62,7 +62,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
 
 /** The options of the lower layer that the table of joinCluster() explains. */
 const AS_IN_JOIN: Readonly<Record<string, readonly string[]>> = {
-  'createNode()': ['`refuseEmptyCluster`', '`runJobs`', '`thread`'],
+  'createNode()': ['`runJobs`', '`thread`'],
   'createNode() with instances': ['`role`', '`zone`'],
 };
 

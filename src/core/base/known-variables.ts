@@ -7,11 +7,14 @@ const names = (list: string): readonly string[] =>
     .map(name => `KONTIKI_${name}`);
 
 /** joinCluster() reads these, and serveRequests() the last two. */
-export const LIBRARY_VARIABLES = names(`
-  ADDRESS BACKUP_IGNORE_CLUSTERS IN_MEMORY ISOLATED ONE_MACHINE PEERS RECOVER_FROM REFUSE_EMPTY_CLUSTER REHEARSAL
-  RESTORE_FROM ROLE RUN_JOBS SECRET SECRET_FILE STORE ZONE ADMIN_PORT SQL_TOKEN`);
+export const JOIN_VARIABLES = names(`
+  IN_MEMORY ISOLATED ONE_MACHINE PEERS REHEARSAL ROLE RUN_JOBS SECRET SECRET_FILE STORE ZONE ADMIN_PORT SQL_TOKEN`);
 
-/** `kontiki run` reads these beside the library's. */
+/** joinCluster() reads these only with `dataDir`. */
+export const DISK_VARIABLES = names(`
+  ADDRESS BACKUP_IGNORE_CLUSTERS RECOVER_FROM REFUSE_EMPTY_CLUSTER RESTORE_FROM`);
+
+/** `kontiki run` reads these beside those of joinCluster(). */
 export const RUN_VARIABLES = names(`
   BACKUP DATA_DIR NAME PEER_CERT_FILE PEER_KEY_FILE PEER_TRUSTED_CA_FILE RELEASE`);
 

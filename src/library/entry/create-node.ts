@@ -3,7 +3,8 @@
 import { checkSignal } from '../../core/base/call.ts';
 import { checkNames } from '../../core/base/check-options.ts';
 import {
-  LIBRARY_VARIABLES,
+  DISK_VARIABLES,
+  JOIN_VARIABLES,
   RUN_VARIABLES,
   unknownVariableWarnings,
 } from '../../core/base/known-variables.ts';
@@ -77,7 +78,11 @@ export async function createNode(
 ): Promise<KontikiNode<AnyStateMachine>> {
   const node = await createUnreported(options);
   // The program may read the variables of joinCluster() and `kontiki run` itself.
-  for (const text of unknownVariableWarnings(process.env, [...LIBRARY_VARIABLES, ...RUN_VARIABLES]))
+  for (const text of unknownVariableWarnings(process.env, [
+    ...JOIN_VARIABLES,
+    ...DISK_VARIABLES,
+    ...RUN_VARIABLES,
+  ]))
     if (options.logger?.warn === undefined) systemSurroundings.warn?.(text);
     else logTo(options.logger)('warn', text);
   return node;

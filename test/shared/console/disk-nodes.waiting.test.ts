@@ -70,7 +70,7 @@ test('on a laptop the node keeps its data, says that it has no peers, and refuse
     await expect(joinCluster({ ...options(), dataDir: 'other' })).rejects.toThrow('already joined');
   }
   expect(lines[0]).toBe(
-    `joining "orders": no peers, so this node has the only copy; data in ${dataDir}`,
+    `joining "orders": no peers, so this node has the only copy; data in ${dataDir}; no backups`,
   );
   await expect(joinCluster({ ...options(), name: 'mail' })).rejects.toThrow('another `name`');
   const backups = { store: backupDirectory(join(dataDir, 'backups')) };

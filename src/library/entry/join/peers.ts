@@ -67,7 +67,7 @@ export function entriesOf(peers: string | readonly string[]): readonly string[] 
 
 export function directoryPeers(directory: string): Peers {
   const instances = localInstances(directory);
-  // The limit to one machine is declared, so createNode() need not warn of it.
+  // The limit to one machine is declared, so createNode() must not refuse it.
   LOCAL_SOURCES.delete(instances);
   return { instances, kind: 'directory', description: `peers on this machine only (${directory})` };
 }

@@ -74,6 +74,7 @@ test.each([
   [{ KONTIKI_PEERS: 'localhost:1,localhost:2' }, 'needs three replicas'],
   [{ KONTIKI_ONE_MACHINE: '1' }, 'PrivateTmp'],
   [{ KONTIKI_ISOLATED: 'true', NODE_ENV: 'production' }, 'KONTIKI_ISOLATED=force'],
+  [{ KONTIKI_REHEARSAL: 'true' }, 'would be no rehearsal'],
   [{ KONTIKI_RUN_JOBS: 'nope' }, 'true or false'],
   [{ KONTIKI_ROLE: 'worker' }, 'member or client'],
   [{ KONTIKI_SECRET, KONTIKI_SECRET_FILE: 'f' }, 'both set'],
@@ -155,5 +156,7 @@ test('the variables of Kubernetes, of commands and of tests cause no warning', (
     ...{ KONTIKI_PORT: 'tcp://10.0.0.1:80', KONTIKI_PORT_80_TCP_ADDR: '10.0.0.1' },
   });
   expect(warnings).toEqual([]);
-  expect(plan({ ...LAPTOP, KONTIKI_PORT: '7000' }).warnings).toHaveLength(1);
+  expect(
+    plan({ ...LAPTOP, KONTIKI_PORT: '7000', KONTIKI_RESTORE_FROM: 'a' }).warnings,
+  ).toHaveLength(2);
 });

@@ -40,8 +40,6 @@ export function withVariables(
   if (role !== 'member' && role !== 'client')
     throw wrongValue('role (KONTIKI_ROLE)', role, 'member or client');
   const isRehearsal = flag('KONTIKI_REHEARSAL') === true;
-  if (isRehearsal && given.backups === undefined)
-    warnings.push('KONTIKI_REHEARSAL has no effect, because the program has no option `backups`.');
   const base =
     isRehearsal && given.backups
       ? { ...given, backups: { ...given.backups, rehearsal: true } }
@@ -61,6 +59,10 @@ export function withVariables(
       refuseEmptyCluster: given.refuseEmptyCluster ?? flag('KONTIKI_REFUSE_EMPTY_CLUSTER'),
     }),
   };
+  if (isRehearsal && given.backups === undefined && options.isolated !== true)
+    throw invalid(
+      'KONTIKI_REHEARSAL is set, but the program has no option `backups` (under kontiki run: --backup), so this would be no rehearsal: it would run jobs, and contact the members that its data names. Give it a backup location, or remove the variable.',
+    );
   if (given.dataDir === undefined || options.isolated === true) return { options, warnings };
   const address = given.address ?? text('KONTIKI_ADDRESS');
   const backups = backupsOf(base, text);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { backupDirectory } from '../../stores/system-backup-directory.ts';
-import { setUpWarning } from './system-instance-checks.ts';
+import { checkLocalSource, setUpWarning } from './system-instance-checks.ts';
 import { localInstances } from './system-local-instances.ts';
 
 const instances = localInstances('unused');
@@ -16,15 +16,18 @@ test.each([
   [PRODUCTION, true, 'a container'],
   [PRODUCTION, false, null],
   [{}, true, null],
-])('localInstances() with %j, in a container: %s, warns of %s', (env, isContainer, place) => {
-  const warning = (more: object) => setUpWarning({ instances, ...more }, env, () => isContainer);
-  expect(warning({})).toEqual(place && expect.stringContaining(place));
-  expect(warning({ checkpoint: { store } })).toBeNull();
-  expect(warning({ instances: () => [] })).toBeNull();
+  [{ DYNO: 'web.1', KONTIKI_ONE_MACHINE: 'true' }, false, null],
+])('localInstances() with %j, in a container: %s, is refused for %s', (env, isContainer, place) => {
+  const check = (more: object) => () =>
+    checkLocalSource({ instances, ...more }, env, () => isContainer);
+  if (place === null) expect(check({})).not.toThrow();
+  else expect(check({})).toThrow(place);
+  expect(check({ checkpoint: { store } })).not.toThrow();
+  expect(check({ instances: () => [] })).not.toThrow();
 });
 
 test('anyReplicaCount and a store warn only without a lease', () => {
-  const warning = (more: object) => setUpWarning({ instances: [], ...more }, {});
+  const warning = (more: object) => setUpWarning(more);
   expect(warning({ anyReplicaCount: true })).toContain('split brain');
   expect(warning({ anyReplicaCount: true, checkpoint: { store } })).toBeNull();
   expect(warning({ checkpoint: { store: { save: store.save, load: store.load } } })).toContain(

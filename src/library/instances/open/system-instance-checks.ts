@@ -45,27 +45,33 @@ export async function checkStoreCanWork(
   }
 }
 
-/** Names the greatest risk of running without a lease, which removes all of them. Null if there is none. */
-export function setUpWarning(
-  {
-    instances,
-    checkpoint,
-    anyReplicaCount,
-  }: Pick<InstanceOptions<AnyStateMachine>, 'instances' | 'checkpoint' | 'anyReplicaCount'>,
+/** Throws INVALID_OPTION for localInstances() without a lease where other replicas may run. */
+export function checkLocalSource(
+  { instances, checkpoint }: Pick<InstanceOptions<AnyStateMachine>, 'instances' | 'checkpoint'>,
   env: NodeJS.ProcessEnv = process.env,
   isContainer: () => boolean = hasContainerFile,
-): string | null {
+): void {
+  if (checkpoint?.store.saveLease !== undefined || !LOCAL_SOURCES.has(instances)) return;
+  const place = deployedPlace(env, isContainer);
+  if (place === null || switchValue('KONTIKI_ONE_MACHINE', env['KONTIKI_ONE_MACHINE'])) return;
+  throw invalid(
+    `localInstances() finds only the processes of one machine or container, and this process runs ${place}. With several replicas, also during a release, each would run every job and grant every lock. Use dnsInstances(), or a shared checkpoint store (docs/guide/stores.md). If all processes run right here, set KONTIKI_ONE_MACHINE=true.`,
+  );
+}
+
+/** Names the greatest risk of running without a lease, which removes all of them. Null if there is none. */
+export function setUpWarning({
+  checkpoint,
+  anyReplicaCount,
+}: Pick<InstanceOptions<AnyStateMachine>, 'checkpoint' | 'anyReplicaCount'>): string | null {
   if (checkpoint?.store.saveLease !== undefined) return null;
-  const place = LOCAL_SOURCES.has(instances) ? deployedPlace(env, isContainer) : null;
-  if (place !== null)
-    return `localInstances() finds only the processes of one machine or container, and this process runs ${place}. With several replicas, also during a release, each runs every job and grants every lock. Use dnsInstances(), or a shared checkpoint store with a lease: docs/guide/stores.md`;
   if (anyReplicaCount === true)
     return 'anyReplicaCount without a lease takes a refused connection for a crash. A firewall or service mesh that refuses connections then causes a split brain: jobs run twice, and a lock has two holders. Use a checkpoint store with a lease: docs/guide/stores.md';
   if (checkpoint === undefined) return null;
   return 'checkpoint.store has no loadLease() and saveLease(). An instance that does not see the others can then start a second cluster and take over the checkpoint, which loses writes. Add both methods: docs/guide/stores.md';
 }
 
-/** Development and CI often run in containers or on Kubernetes too, and are no reason to warn. */
+/** Development and CI often run in containers or on Kubernetes too, and are no reason to refuse. */
 function deployedPlace(env: NodeJS.ProcessEnv, isContainer: () => boolean): string | null {
   const { NODE_ENV = '', CI } = env;
   const isProduction = NODE_ENV === 'production';

@@ -17,7 +17,7 @@ import { checkInstanceOptions, type InstanceOptions } from '../base/options.ts';
 import { Discovery } from '../peers/discovery.ts';
 import { openClient } from './open-client.ts';
 import { openInstance } from './open-instance.ts';
-import { checkStoreCanWork, setUpWarning } from './system-instance-checks.ts';
+import { checkLocalSource, checkStoreCanWork, setUpWarning } from './system-instance-checks.ts';
 import { ownAmong, unlistedText, wildcardFor } from './system-own-address.ts';
 
 /** How long to wait until this instance is listed: twice the time for which Kubernetes DNS caches an answer. */
@@ -38,6 +38,7 @@ export async function openSystemInstance<M extends AnyStateMachine>({
   if (typeof waitForAddress !== 'boolean')
     throw wrongValue('waitForAddress', waitForAddress, 'true or false');
   if (given.role === 'client') return openClient(given, nodeSurroundings());
+  checkLocalSource(given);
   const chosen = withSafeDefaults(given);
   if (given.checkpoint !== undefined) await checkStoreCanWork(given.checkpoint.store, signal);
   warnOfRisk(given);

@@ -9,7 +9,7 @@ import { TlsRefusal } from '../../tls/problems.ts';
 import { WireError } from '../../wire/bytes.ts';
 import { HELLO_BYTES, helloBytes, newestVersionIn } from '../../wire/handshake.ts';
 import type { Introduction } from '../../wire/introduction.ts';
-import { isClientAddress, isLoopback, parseAddress } from '../address.ts';
+import { hostOf, isClientAddress, isLoopback, parseAddress } from '../address.ts';
 import type { Connections, DialTarget, Socket } from './connections.ts';
 import { TCP_LIMITS } from './host.ts';
 import { KEEP_ALIVE_MS, plainSockets } from './sockets.ts';
@@ -25,7 +25,7 @@ import {
 import { type Owner, ownerOf } from './system-socket-owner.ts';
 
 export interface PrivateHost {
-  /** This node's address for its peers, which may be that of a proxy. */
+  /** This node's address for its peers, which may be that of a proxy. Empty if only its data has it. */
   readonly address: string;
   readonly handshakeMs: number;
   /** Null for a transport that only probes. */
@@ -47,9 +47,20 @@ const UNPROVEN: Readonly<Record<Owner, string>> = {
 export function privateSockets(host: PrivateHost): Connections {
   return {
     dial: (target, ready) =>
-      isLoopback(target.host) ? dial(host, target, ready) : plainSockets.dial(target, ready),
+      isLoopback(target.host) && !isRemote(addressOf(host))
+        ? dial(host, target, ready)
+        : plainSockets.dial(target, ready),
     createServer: accepted => new PrivateServer(host, accepted),
   };
+}
+
+/** Whether peers reach a node at this address from other machines, which can't have the private secret. */
+export function isRemote(address: string): boolean {
+  return address !== '' && !isClientAddress(address) && !isLoopback(hostOf(address));
+}
+
+function addressOf(host: PrivateHost): string {
+  return host.address || (host.introduction()?.address ?? '');
 }
 
 function dial(host: PrivateHost, target: DialTarget, ready: () => void): Socket {
@@ -186,12 +197,14 @@ class PrivateServer extends net.Server {
 
   async #problemOf(socket: net.Socket): Promise<string | null> {
     const host = this.#host;
+    const address = addressOf(host);
+    if (isRemote(address)) return null;
     const head = await peek(socket, HELLO_BYTES);
     // The link closes such a connection, and logs what has arrived.
     if (!isHello(head)) return null;
     if (!isProofRequest(head)) return plainProblem(host, socket, head, 'accepted');
     const secrets = (host.secrets ?? keepPrivateSecrets)();
-    const isProven = await challenge(socket, secrets, endpointsOf(socket, host.address));
+    const isProven = await challenge(socket, secrets, endpointsOf(socket, address));
     return isProven ? null : OTHER_SECRET;
   }
 
@@ -207,8 +220,10 @@ class PrivateServer extends net.Server {
 
 /** `localhost` with the node's own port adds nothing: another user may listen in the family that the node has left out. */
 function endpointsOf({ localAddress, localPort }: net.Socket, address: string): string[] {
+  const own = `${localAddress} ${localPort}`;
+  if (address === '') return [own];
   const { host, port } = parseAddress(address);
   const named = port === localPort ? [] : ['127.0.0.1', '::1'];
   const proxies = (host === 'localhost' ? named : [host]).map(ip => `${ip} ${port}`);
-  return [`${localAddress} ${localPort}`, ...proxies];
+  return [own, ...proxies];
 }

@@ -70,6 +70,14 @@ describe('a migration', () => {
         'INSERT INTO users SELECT * FROM copy',
       ],
     ],
+    [
+      [
+        'PRAGMA legacy_alter_table = ON; ALTER TABLE users RENAME TO old',
+        `CREATE TABLE users ${USERS}`,
+        'INSERT INTO users SELECT * FROM old',
+        'DROP TABLE old',
+      ],
+    ],
     [['DROP TABLE users', 'DROP TABLE keys']],
   ])('passes beside an old orphan: %j', async scripts => {
     await (await open()).migrate(...scripts);

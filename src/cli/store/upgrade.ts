@@ -1,10 +1,12 @@
 // `kontiki upgrade`: shows the progress of a rolling upgrade, and finishes it.
 
 import { buildCommand } from '@stricli/core';
+import { WIRE_VERSION } from '../../core/wire/message.ts';
 import type { UpgradeResponse } from '../../etcd/api/store.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag } from '../terminal/flags.ts';
+import { CliError } from '../terminal/report.ts';
 import {
   type ClientFlags,
   clientAliases,
@@ -29,9 +31,28 @@ async function upgrade(this: CliContext, { finish, ...flags }: UpgradeFlags): Pr
     const state = await request(session, kind, settings =>
       session.client.upgrade({ finish, ...settings }),
     );
-    printUpgrade(session, state);
+    if (state.newest >= WIRE_VERSION) {
+      printUpgrade(session, state);
+      return ExitCode.OK;
+    }
+    // A member of an older release reports on the upgrade to its own release.
+    const name = await nameOf(session, state.header!.memberId);
+    if (finish)
+      throw new CliError({
+        headline: `The upgrade is not finished: ${printable(name)} runs an older release than this command.`,
+        details: [['next', ['start all members with this release, and repeat the command']]],
+        exitCode: ExitCode.FAILED,
+      });
+    printUpgrade(session, { ...state, newest: WIRE_VERSION, behind: [name, ...state.behind] });
     return ExitCode.OK;
   });
+}
+
+async function nameOf(session: Session, memberId: bigint): Promise<string> {
+  const { members } = await request(session, { kind: 'read' }, settings =>
+    session.client.members.list({ linearizable: false, ...settings }),
+  );
+  return members.find(({ id }) => id === memberId)?.name ?? memberId.toString(16);
 }
 
 function printUpgrade(session: Session, { formats, newest, behind }: UpgradeResponse): void {

@@ -12,13 +12,15 @@ import type { ProcessCluster } from '../../support/processes.ts';
 import { hasHistory, LAST_RELEASE } from '../../support/released.ts';
 import { change, MEMBERS, underLoad } from './under-load.ts';
 
+const upgrade = (...flags: string[]) =>
+  promisify(execFile)(process.execPath, ['dist/cli/main.js', 'upgrade', ...flags]);
+
 async function finish(client: EtcdClient) {
   await until('all members know each other', async () => {
     const { behind } = await client.upgrade();
     return behind.length === 0;
   });
-  const command = ['upgrade', '--finish', '--endpoints', client.endpoints.join()];
-  await promisify(execFile)(process.execPath, ['dist/cli/main.js', ...command]);
+  await upgrade('--finish', '--endpoints', client.endpoints.join());
   const finished = await client.upgrade();
   expect(finished.formats).toBe(finished.newest);
 }
@@ -46,6 +48,13 @@ test.skipIf(!hasHistory())(
       for (const member of MEMBERS) await change(before, now, member);
       expect(await client.upgrade()).toMatchObject({ formats: FORMATS_MIN, newest: WIRE_VERSION });
       for (const member of MEMBERS) await change(now, before, member);
+      // A member of the last release has finished the only upgrade that it knows.
+      const endpoints = ['--endpoints', client.endpoints.join()];
+      expect(JSON.parse((await upgrade('-o', 'json', ...endpoints)).stdout)).toMatchObject({
+        isFinished: false,
+        behind: [expect.any(String)],
+      });
+      await expect(upgrade('--finish', ...endpoints)).rejects.toThrow(/runs an older release/);
       for (const member of MEMBERS) {
         if (member > 0)
           await expect(client.upgrade({ finish: true })).rejects.toThrow(/older release/);

@@ -88,6 +88,11 @@ describe('sources', () => {
         /10\.0\.0\.1:2380.*--peer-secret-file.*--allow-insecure-peers/,
       );
     }
+    const named = ['--name=a', '--initial-advertise-peer-urls=http://a:2380'];
+    expect(settings([...named, '--initial-cluster=a=http://a:2380']).warnings).toEqual([]);
+    expect(
+      refusal([...named, '--initial-cluster=a=http://a:2380,b=http://b:2380']).headline,
+    ).toMatch(/^--initial-advertise-peer-urls.*a:2380.*--allow-insecure-peers/);
     const declared = ['--auto-members', '--initial-cluster=a=http://10.0.0.1:2380'];
     expect(refusal([...open, ...declared]).headline).toContain('--allow-insecure-peers');
     expect(settings(open, { ETCD_ALLOW_INSECURE_PEERS: 'true' }).warnings).toEqual([]);

@@ -171,7 +171,7 @@ describe('a secret', () => {
     expect(() => tcpTransport(proof as never)).toThrow(message);
   });
 
-  test('links without any are told of, except on this machine alone', () => {
+  test('links without any are refused, except on this machine alone', () => {
     const said = (proof: TcpTransportOptions, address: string) => {
       const log: string[] = [];
       const request = {
@@ -183,7 +183,8 @@ describe('a secret', () => {
       tcpTransport(proof).create(request);
       return log.join();
     };
-    expect(said({}, '10.0.0.1:7001')).toContain('anyone who can reach 10.0.0.1:7001 can');
+    for (const proof of [{}, { listen: '127.0.0.1:7001' }])
+      expect(() => said(proof, '10.0.0.1:7001')).toThrow(/10.0.0.1:7001 .*allowInsecurePeers/);
     expect(said({ allowInsecurePeers: true }, '10.0.0.1:7001')).toBe('');
     expect(said({}, '127.0.0.1:7001') + said({ secret: SECRET }, '10.0.0.1:7001')).toBe('');
   });

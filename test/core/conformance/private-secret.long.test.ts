@@ -73,12 +73,10 @@ test('a proof passes through the proxy at the address of a node, and through no 
 
 test('a server that restarts without its address goes by the one in its data', async () => {
   const restarted = (address: string) => layer({ address: '' }, { ...NEW, address });
-  for (const address of ['', '127.0.0.1:1']) {
+  for (const address of ['', '127.0.0.1:1', 'proxy.test:1']) {
     expect(await ask(restarted(address), await listen(restarted(address)))).toBe('answered');
     expect(await ask(plainSockets, await listen(restarted(address)))).toBe('closed');
   }
-  expect(await ask(plainSockets, await listen(restarted('proxy.test:1')))).toBe('answered');
-  expect(await ask(restarted('proxy.test:1'), await listen(plainSockets))).toBe('answered');
 });
 
 test.for<[Owner, number, Partial<Introduction>, boolean]>([

@@ -84,7 +84,7 @@ test('members follow a name to its new address', async () => {
   const serveAt = (i: number, address: string) => {
     hosts.set(`m${i}.shop.test`, [address]);
     const flags = [
-      ...[`--name=m${i}`, `--data-dir=${folder}/named-${i}`],
+      ...[`--name=m${i}`, `--data-dir=${folder}/named-${i}`, '--allow-insecure-peers'],
       `--initial-cluster=${[0, 1, 2].map(n => `m${n}=${url(n)}`)}`,
       `--initial-advertise-peer-urls=${url(i)}`,
       `--listen-peer-urls=http://${address}:${ports[i]}`,

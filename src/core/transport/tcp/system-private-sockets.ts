@@ -9,7 +9,7 @@ import { TlsRefusal } from '../../tls/problems.ts';
 import { WireError } from '../../wire/bytes.ts';
 import { HELLO_BYTES, helloBytes, newestVersionIn } from '../../wire/handshake.ts';
 import type { Introduction } from '../../wire/introduction.ts';
-import { hostOf, isClientAddress, isLoopback, parseAddress } from '../address.ts';
+import { isClientAddress, isLoopback, parseAddress } from '../address.ts';
 import type { Connections, DialTarget, Socket } from './connections.ts';
 import { TCP_LIMITS } from './host.ts';
 import { KEEP_ALIVE_MS, plainSockets } from './sockets.ts';
@@ -47,16 +47,9 @@ const UNPROVEN: Readonly<Record<Owner, string>> = {
 export function privateSockets(host: PrivateHost): Connections {
   return {
     dial: (target, ready) =>
-      isLoopback(target.host) && !isRemote(addressOf(host))
-        ? dial(host, target, ready)
-        : plainSockets.dial(target, ready),
+      isLoopback(target.host) ? dial(host, target, ready) : plainSockets.dial(target, ready),
     createServer: accepted => new PrivateServer(host, accepted),
   };
-}
-
-/** Whether peers reach a node at this address from other machines, which can't have the private secret. */
-export function isRemote(address: string): boolean {
-  return address !== '' && !isClientAddress(address) && !isLoopback(hostOf(address));
 }
 
 function addressOf(host: PrivateHost): string {
@@ -197,14 +190,12 @@ class PrivateServer extends net.Server {
 
   async #problemOf(socket: net.Socket): Promise<string | null> {
     const host = this.#host;
-    const address = addressOf(host);
-    if (isRemote(address)) return null;
     const head = await peek(socket, HELLO_BYTES);
     // The link closes such a connection, and logs what has arrived.
     if (!isHello(head)) return null;
     if (!isProofRequest(head)) return plainProblem(host, socket, head, 'accepted');
     const secrets = (host.secrets ?? keepPrivateSecrets)();
-    const isProven = await challenge(socket, secrets, endpointsOf(socket, address));
+    const isProven = await challenge(socket, secrets, endpointsOf(socket, addressOf(host)));
     return isProven ? null : OTHER_SECRET;
   }
 

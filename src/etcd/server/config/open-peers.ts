@@ -6,11 +6,19 @@ import { ConfigError, parseUrl, type ServerConfig } from './config.ts';
 
 /** Throws a ConfigError unless peers are authenticated, all peer URLs are loopback, or --allow-insecure-peers is set. */
 export function refuseOpenPeers(config: ServerConfig): void {
-  const { listenPeerUrls, memberProof, peerAutoTls, allowInsecurePeers } = config;
+  const { memberProof, peerAutoTls, allowInsecurePeers } = config;
   if (allowInsecurePeers || memberProof.tls || memberProof.secret || peerAutoTls) return;
-  const open = listenPeerUrls.find(url => !isLoopback(parseUrl('listen-peer-urls', url).host));
+  refuseRemote('listen-peer-urls', config.listenPeerUrls);
+  // A port on loopback demands the private secret, which members that come through a proxy can't have.
+  const hasOthers =
+    config.initialCluster.includes(',') || config.initialClusterState === 'existing';
+  if (hasOthers) refuseRemote('initial-advertise-peer-urls', config.initialAdvertisePeerUrls);
+}
+
+function refuseRemote(flag: string, urls: readonly string[]): void {
+  const open = urls.find(url => !isLoopback(parseUrl(flag, url).host));
   if (open === undefined) return;
   throw new ConfigError(
-    `--listen-peer-urls: anyone who reaches ${open} could read and change all data, without a password. Give all members the same --peer-secret-file, or certificates (--peer-cert-file); a running cluster must be stopped for that. If only the members can reach the port, pass --allow-insecure-peers`,
+    `--${flag}: anyone who reaches ${open} could read and change all data, without a password. Give all members the same --peer-secret-file, or certificates (--peer-cert-file); a running cluster must be stopped for that. If only the members can reach the port, pass --allow-insecure-peers`,
   );
 }

@@ -1,5 +1,4 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { TransportKind } from '../../../core/replica/kinds.ts';
 import { memoryStorage } from '../../../core/replica/system-storage.ts';
 import { memoryTransport, tcpTransport } from '../../../core/replica/system-transport.ts';
 import { MemoryNetwork } from '../../../core/transport/memory.ts';
@@ -47,22 +46,10 @@ test('a node without a logger tells its process after a while why it is not read
 test.each([
   ['a named node', { id: 1, peers: { 1: '127.0.0.1:1' }, storage: memoryStorage() }],
   ['an instance', { instances: ['127.0.0.1:1'], address: '127.0.0.1:1', foundersMin: 1 }],
-])('%s warns of an unprotected peer port, through its logger if it has one', async (_, place) => {
-  const emitted = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => emitted.mockRestore());
-  // The TCP transport is created, which is when it warns, but it never listens.
-  const transport: TransportKind = {
-    create(request) {
-      tcpTransport({ listen: '0.0.0.0:1' }).create(request);
-      return kinds().transport.create(request);
-    },
-  };
-  const warning = expect.stringContaining('anyone who can reach 0.0.0.0:1 can read');
-  const warn = vi.fn();
-  await (await createNode({ ...place, transport, logger: { warn } } as never)).close();
-  expect(warn).toHaveBeenCalledWith(warning);
-  expect(emitted).not.toHaveBeenCalled();
-  const fresh = 'storage' in place && { storage: memoryStorage() };
-  await (await createNode({ ...place, ...fresh, transport } as never)).close();
-  expect(emitted).toHaveBeenCalledWith(warning, 'KontikiWarning');
+])('%s refuses an unprotected peer port, also where nobody reads a log', async (_, place) => {
+  const transport = tcpTransport({ listen: '0.0.0.0:1' });
+  await expect(createNode({ ...place, transport } as never)).rejects.toMatchObject({
+    code: 'INVALID_OPTION',
+    message: expect.stringContaining('anyone who reaches 0.0.0.0:1 could read'),
+  });
 });

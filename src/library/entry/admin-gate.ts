@@ -42,7 +42,9 @@ export function withSignIn(
     // This restores the files that a command is about to read.
     keys();
     response.setHeader(CHALLENGE_HEADER, tickets.issue('challenge'));
-    const message = `This admin port needs a secret. Run the command as the node's user on its machine, or with the node's KONTIKI_SECRET. For a browser, \`kontiki console --url http://${ADMIN_HOST}:${port}\` prints a link.`;
+    // A command signs in at no other address, such as localhost or a port that is forwarded under another number.
+    const flag = `--url http://${ADMIN_HOST}:${port}`;
+    const message = `This admin port needs a secret. Run the command with ${flag}, as the node's user on its machine or with the node's KONTIKI_SECRET. For a browser, \`kontiki console ${flag}\` prints a link.`;
     answer(response, 401, { error: { code: 'SECRET_REQUIRED', message } });
   };
   return (request, response) => {

@@ -53,6 +53,11 @@ test('a command finds the private secret, also beside another KONTIKI_SECRET', a
   expect((await list({ KONTIKI_SECRET_FILE: '/missing' })).stderr).toContain("can't read /missing");
 });
 
+test('a command that asks localhost is told the address at which it can sign in', async () => {
+  const { stderr } = await runHere(['status', '--url', `http://localhost:${port}`]);
+  expect(stderr).toContain(`Run the command with --url ${url},`);
+});
+
 test.each([
   ['127.0.0.1', 1],
   ['127.0.0.2', 0],

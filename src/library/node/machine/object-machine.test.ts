@@ -1,3 +1,4 @@
+import { serialize } from 'node:v8';
 import { expect, test } from 'vitest';
 import { checkMachine, checkUpgrade, testCluster } from '../../../verify/testing/index.ts';
 import { commandContext } from '../interfaces/command-context.ts';
@@ -110,9 +111,9 @@ const bank = () =>
   objectMachine({
     state: { accounts: new Map([['ann', { cents: 100 }]]) },
     commands: {
-      move({ accounts }, { to, clones }: { to: string; clones?: boolean }) {
+      move({ accounts }, { to, serializes }: { to: string; serializes?: boolean }) {
         accounts.get('ann')!.cents -= 30;
-        if (clones) structuredClone(accounts);
+        if (serializes) serialize(accounts);
         if (!accounts.has(to)) throw new Error(`there is no account ${to}`);
         accounts.get(to)!.cents += 30;
       },
@@ -124,15 +125,15 @@ test.each([
   [true, true, 100],
   [false, false, 70],
 ])(
-  'a command that throws (upgrade finished: %s, with structuredClone(): %s) leaves %i cents, also in a replay',
-  async (finishUpgrade, clones, cents) => {
+  'a command that throws (upgrade finished: %s, without its proxies: %s) leaves %i cents, also in a replay',
+  async (finishUpgrade, serializes, cents) => {
     await using cluster = await testCluster(3, { machine: bank, ...({ finishUpgrade } as object) });
     await cluster.crash(2);
     // A node that has just started does not know the cluster's format yet.
     await cluster.restart(2);
-    const refused = cluster.node(2).propose({ type: 'move', to: 'bob', clones }, { key: 'k' });
+    const refused = cluster.node(2).propose({ type: 'move', to: 'bob', serializes }, { key: 'k' });
     await expect(cluster.run(refused)).rejects.toThrow('there is no account bob');
-    await cluster.propose({ type: 'move', to: 'ann', clones });
+    await cluster.propose({ type: 'move', to: 'ann', serializes });
     await cluster.crash(3);
     await cluster.restart(3);
     for (const node of cluster.nodes)

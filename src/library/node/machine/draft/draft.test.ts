@@ -36,16 +36,8 @@ const childrenOf = (at: Any): Any[] =>
   at instanceof Map || at instanceof Set ? [...at.values()] : Object.values(at);
 const isLeaf = (at: Any) => typeof at !== 'object' || at instanceof Date || ArrayBuffer.isView(at);
 
-/** The codec asks a map or set for its type, which would end the attempt, so it gets a copy. */
-const textOf = (value: Any) => jsonTextOf(copyOf(value));
-
-function copyOf(at: Any): Any {
-  if (at === null || isLeaf(at)) return at;
-  if (Array.isArray(at)) return at.map(copyOf);
-  if (at instanceof Map) return new Map(copyOf([...at]));
-  if (at instanceof Set) return new Set(copyOf([...at]));
-  return Object.fromEntries(copyOf(Object.entries(at)));
-}
+/** The codec asks a map or set for its type, which would end the attempt, so it gets a clone. */
+const textOf = (value: Any) => jsonTextOf(structuredClone(value));
 
 /** One operation on a random part of the state. Returns what it has seen. */
 function step(state: Any, r: Dice): unknown {
@@ -153,16 +145,25 @@ test('a change within a frozen object is taken back too', () => {
   expect(state.chosen).toBe(state.plan);
 });
 
+test('structuredClone() copies what the command sees, so a refusal after it needs no rebuild', () => {
+  const state = { users: new Map([['ann', { cents: 1 }]]) };
+  const refuse = (on: typeof state) => {
+    on.users.get('ann')!.cents = 2;
+    const [copy, again] = structuredClone([on, on]);
+    expect(copy).toStrictEqual({ users: new Map([['ann', { cents: 2 }]]) });
+    expect(again).toBe(copy);
+    throw new Error('refused');
+  };
+  expect(() => runOnDraft(state, refuse)).toThrow('refused');
+});
+
 test.each<[string, (state: Any) => unknown]>([
-  ['structuredClone()', state => structuredClone(state.list)],
   [
-    'a fallback for structuredClone()',
+    'a fallback for a failed structuredClone()',
     state => {
       try {
-        state.copy = structuredClone(state.queue);
-      } catch {
-        state.copy = JSON.parse(JSON.stringify(state.queue));
-      }
+        state.copy = structuredClone(new Error('no', { cause: state.queue }));
+      } catch {}
     },
   ],
   ['serialize() of node:v8', state => serialize(state.list)],

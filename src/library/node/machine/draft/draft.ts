@@ -17,10 +17,10 @@ export function runOnDraft<State extends object>(
 ): unknown {
   const draft = new Draft();
   const clone = Reflect.get(globalThis, 'structuredClone') as (...given: unknown[]) => unknown;
-  // structuredClone() refuses a proxy without calling any trap, and the command may catch that error.
-  Reflect.set(globalThis, 'structuredClone', (...given: unknown[]) => {
+  // structuredClone() refuses a proxy without calling any trap, so it gets a copy of what the command sees.
+  Reflect.set(globalThis, 'structuredClone', (value: unknown, options: unknown) => {
     try {
-      return clone(...given);
+      return clone(copyOf(value, new Map()), options);
     } catch (error) {
       draft.hasGivenUp = true;
       throw error;
@@ -42,6 +42,29 @@ function isOfView(error: unknown): boolean {
   return (
     isApplyBug(error) || (typeof message === 'string' && message.endsWith('could not be cloned.'))
   );
+}
+
+/** Copies the objects, arrays, maps and sets of a value, which may be views. */
+function copyOf(value: unknown, copies: Map<object, object>): unknown {
+  if (!isObject(value)) return value;
+  if (copies.has(value)) return copies.get(value);
+  const prototype: unknown = Object.getPrototypeOf(value);
+  const inner = (part: unknown) => copyOf(part, copies);
+  if (prototype === Map.prototype) {
+    const copy = new Map();
+    copies.set(value, copy);
+    for (const [key, part] of value as typeof copy) copy.set(inner(key), inner(part));
+  } else if (prototype === Set.prototype) {
+    const copy = new Set();
+    copies.set(value, copy);
+    for (const key of value as typeof copy) copy.add(inner(key));
+  } else if (Array.isArray(value) || prototype === Object.prototype || prototype === null) {
+    // Without a prototype, `__proto__` is a key like any other.
+    const copy = Array.isArray(value) ? new Array(value.length) : Object.create(null);
+    copies.set(value, copy);
+    for (const [key, part] of Object.entries(value)) copy[key] = inner(part);
+  }
+  return copies.get(value) ?? value;
 }
 
 class Draft implements ViewHost {

@@ -163,8 +163,9 @@ const RUN_LAYERS = [
   ['decisions'],
   ['state'],
   ['launcher'],
-  ['machine', 'proxy'],
-  ['admin'],
+  ['process', 'proxy'],
+  ['file'],
+  ['wal', 'admin'],
   [LOOSE],
 ];
 

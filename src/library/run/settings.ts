@@ -4,7 +4,7 @@ import { invalid, wrongValue } from '../../core/base/check-options.ts';
 import { hostOf, isLoopback } from '../../core/transport/address.ts';
 import type { DiskMembers } from '../entry/join/disk-members.ts';
 import type { Variables } from '../entry/join/options.ts';
-import type { ReadyRequest } from './machine/ready-check.ts';
+import type { ReadyRequest } from './process/ready-check.ts';
 
 export interface Listening {
   /** Undefined for all addresses of the machine. */

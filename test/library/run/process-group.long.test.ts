@@ -3,8 +3,8 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { ProcessGroup } from '../../../src/library/run/machine/process-group.ts';
-import { HAS_PROCESS_LIST, userOf } from '../../../src/library/run/machine/process-list.ts';
+import { ProcessGroup } from '../../../src/library/run/process/process-group.ts';
+import { HAS_PROCESS_LIST, userOf } from '../../../src/library/run/process/process-list.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { isAlive, until } from './launchers.ts';

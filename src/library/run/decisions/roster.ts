@@ -11,7 +11,7 @@ export type Offer =
   /** Its folder shows that it has belonged to a cluster with data. */
   | { readonly kind: 'earlier' };
 
-export interface Launcher {
+export interface LauncherRecord {
   readonly release: string;
   readonly hasBackups: boolean;
   /** Its last release that has served on some node. Null if that is unknown. */
@@ -43,7 +43,7 @@ export interface Roster {
   readonly failure: FailedStart | null;
   /** The hash of the file with which the cluster began. */
   readonly seed: string | null;
-  readonly launchers: Readonly<Record<NodeId, Launcher>>;
+  readonly launchers: Readonly<Record<NodeId, LauncherRecord>>;
 }
 
 export type RosterChange = (roster: Roster) => Roster;
@@ -59,7 +59,7 @@ export const EMPTY_ROSTER: Roster = {
 /** A launcher has started. All offers end, because their launchers may have stopped, and the files changed since. */
 export function registered(
   id: NodeId,
-  { release, hasBackups }: Pick<Launcher, 'release' | 'hasBackups'>,
+  { release, hasBackups }: Pick<LauncherRecord, 'release' | 'hasBackups'>,
   members: readonly NodeId[],
 ): RosterChange {
   return roster => {
@@ -71,7 +71,7 @@ export function registered(
       return other === undefined ? [] : [[member, { ...other, offer: undefined }] as const];
     });
     const proven = isProven ? release : (known?.proven ?? null);
-    const own: Launcher = { release, hasBackups, proven };
+    const own: LauncherRecord = { release, hasBackups, proven };
     const serving = roster.serving?.node === id ? null : roster.serving;
     const launchers = { ...Object.fromEntries(others), [id]: own };
     const isDeploy = known !== undefined && known.release !== release;
@@ -113,7 +113,7 @@ export function failed(id: NodeId, failure: FailedStart, isOnTrial: boolean): Ro
   return roster => ({ ...(isOnTrial ? mark(roster) : roster), failure });
 }
 
-function withLauncher(id: NodeId, change: (own: Launcher) => Launcher): RosterChange {
+function withLauncher(id: NodeId, change: (own: LauncherRecord) => LauncherRecord): RosterChange {
   return roster => {
     const own = roster.launchers[id];
     if (own === undefined) return roster;

@@ -4,6 +4,7 @@
 import { every, type Timer, waitAtMost, wallOf } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
+import { unreachable } from '../../../core/raft/assert.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
 import type { ApplicationStatus } from '../../../shared/health/report.ts';
 import { type Candidate, portOf } from '../../node/runtime/application-port.ts';
@@ -21,14 +22,33 @@ import {
 import { RunState, UnusableState } from '../state/run-state.ts';
 import { ElectionChores } from './election-chores.ts';
 import { ELECTION, Epoch, type EpochParts, type Outcome } from './epoch.ts';
+import { FileChecks } from './file-checks.ts';
 import { FileKeeper } from './file-keeper.ts';
 import { problemsOf, statusOf } from './launcher-status.ts';
 import type { Route, Router } from './route.ts';
 
 export type LauncherParts = Pick<EpochParts, 'node' | 'site' | 'settings'>;
 
+/** One request for the election, from its proposal to its release. */
+interface Campaign {
+  readonly withdraw: AbortController;
+  readonly ended: Promise<void>;
+}
+
+/** registering → standby ⇄ campaigning ⇄ running. A stop leads back to standby, and from there to stopped. */
+type State =
+  /** The node has not recorded its release in the roster yet. */
+  | { readonly kind: 'registering' }
+  | { readonly kind: 'standby' }
+  /** It waits for the election, or gives it back. */
+  | { readonly kind: 'campaigning'; readonly campaign: Campaign }
+  /** It has won, and its application starts, serves or ends. */
+  | { readonly kind: 'running'; readonly campaign: Campaign; readonly epoch: Epoch }
+  /** It has handed over the path, and only routes requests. */
+  | { readonly kind: 'stopped' };
+
 const TICK_MS = 50;
-const CHECK_FILE_MS = 1000;
+const REGISTER_RETRY_MS = 1000;
 /** Longer than the election of a Raft leader, because a lost election restarts the application. */
 const TTL_MS = 5000;
 
@@ -39,19 +59,15 @@ export class Launcher implements Router {
   readonly failed = this.#failed.promise;
   readonly #parts: EpochParts;
   readonly #keeper: FileKeeper;
+  readonly #checks: FileChecks;
   readonly #chores: ElectionChores;
   readonly #timer: Timer;
-  readonly #stopped = new AbortController();
-  #isRegistered = false;
+  readonly #stopping = new AbortController();
+  #state: State = { kind: 'registering' };
   #roster: Roster = EMPTY_ROSTER;
   #hasData = false;
   #heldAt: number;
-  #checkFileAt = 0;
-  /** The calls of the keeper, which come one at a time. */
-  #fileWork: Promise<void> | null = null;
-  #fileProblem: string | null = null;
-  #campaign: { readonly withdraw: AbortController; readonly ended: Promise<void> } | null = null;
-  #epoch: Epoch | null = null;
+  /** The file at the path has exactly the pages of the cluster. */
   #isComplete = false;
   #isOnTrial = false;
   #failures = 0;
@@ -62,10 +78,11 @@ export class Launcher implements Router {
     const { clock, log } = node.inspector;
     const state = new RunState(node);
     this.#keeper = new FileKeeper({ node, state, file: site.file, log });
+    this.#checks = new FileChecks(this.#keeper, { clock, log });
     this.#parts = {
       ...{ ...given, state, clock, log },
       prepare: async writer => {
-        await this.#fileWork;
+        await this.#checks.pending;
         await this.#keeper.prepare(writer);
       },
       routeChanged: () => this.onTick(),
@@ -78,7 +95,7 @@ export class Launcher implements Router {
   }
 
   get route(): Route | null {
-    if (this.#epoch !== null) return this.#epoch.route;
+    if (this.#state.kind === 'running') return this.#state.epoch.route;
     const { serving } = this.#roster;
     return serving?.epoch === this.epoch && serving.node !== this.#parts.node.id ? serving : null;
   }
@@ -94,7 +111,7 @@ export class Launcher implements Router {
 
   get isReady(): boolean {
     const { node } = this.#parts;
-    const isWilling = this.#isRegistered && !this.#stopped.signal.aborted;
+    const isWilling = this.#isRegistered && !this.#stopping.signal.aborted;
     return isWilling && isProven(this.#roster, node.id) && node.health().isReady;
   }
 
@@ -112,7 +129,7 @@ export class Launcher implements Router {
   async replace(source: string): Promise<string | null> {
     const { node, state } = this.#parts;
     const keeper = this.#keeper;
-    const { signal } = this.#stopped;
+    const { signal } = this.#stopping;
     if (keeper.replacement !== null) throw new Error('another replacement is waiting');
     if (!this.#isRegistered || !mayRun(this.#facts()))
       throw new Error('the cluster has not started yet. `kontiki status` says what it waits for');
@@ -120,7 +137,9 @@ export class Launcher implements Router {
       keeper.replacement = { source, resolve, reject };
     });
     this.#retryAt = 0;
-    const asked = state.change(replacing(node.id, true), signal).then(() => this.#epoch?.stop());
+    const asked = state.change(replacing(node.id, true), signal).then(() => {
+      if (this.#state.kind === 'running') this.#state.epoch.stop();
+    });
     try {
       return (await Promise.all([done, asked]))[0];
     } finally {
@@ -131,19 +150,26 @@ export class Launcher implements Router {
 
   /** Ends the application and leaves the election. Requests are routed until close(). */
   async stop(): Promise<void> {
-    this.#stopped.abort(new Error('the launcher stops'));
-    this.#keeper.replacement?.reject(this.#stopped.signal.reason);
+    this.#stopping.abort(new Error('the launcher stops'));
+    this.#keeper.replacement?.reject(this.#stopping.signal.reason);
     this.#withdraw();
     const { clock, settings, log } = this.#parts;
+    const ended = 'campaign' in this.#state ? this.#state.campaign.ended : null;
     // Without a quorum, the election can't be released.
-    await waitAtMost(clock, settings.stopMs, Promise.all([this.#campaign?.ended, this.#fileWork]));
-    if (!this.#isRegistered || this.#epoch !== null || this.#fileWork !== null) return;
+    await waitAtMost(clock, settings.stopMs, Promise.all([ended, this.#checks.pending]));
+    if (!this.#isRegistered || this.#state.kind === 'running' || this.#checks.pending !== null)
+      return;
+    this.#state = { kind: 'stopped' };
     await this.#keeper.leave(this.#isComplete).catch(error => log('error', messageOf(error)));
   }
 
   close(): void {
-    this.#stopped.abort();
+    this.#stopping.abort();
     this.#timer.cancel();
+  }
+
+  get #isRegistered(): boolean {
+    return this.#state.kind !== 'registering';
   }
 
   get #queue(): readonly Candidate[] {
@@ -152,20 +178,20 @@ export class Launcher implements Router {
 
   async #register(): Promise<void> {
     const { node, state, settings } = this.#parts;
-    const { signal } = this.#stopped;
+    const { signal } = this.#stopping;
     try {
       await node.ready;
       const members = () => node.members.list().map(({ id }) => id);
       await state.open(roster => registered(node.id, settings, members())(roster), signal);
       this.#isOnTrial = hasNewRelease(state.roster, node.id);
       this.#chores.begin();
-      this.#isRegistered = true;
+      this.#state = { kind: 'standby' };
       this.#tick();
     } catch (error) {
       if (signal.aborted || node.isClosing) return;
       if (error instanceof UnusableState) this.#failed.reject(error);
       // A node that is out of service may be repaired.
-      else this.#parts.clock.after(CHECK_FILE_MS, () => void this.#register());
+      else this.#parts.clock.after(REGISTER_RETRY_MS, () => void this.#register());
     }
   }
 
@@ -182,7 +208,7 @@ export class Launcher implements Router {
   #refresh(): boolean {
     const { node, state, clock } = this.#parts;
     const holder = this.#queue[0]?.node ?? node.id;
-    if (holder !== node.id || this.#epoch !== null) this.#heldAt = clock.now();
+    if (holder !== node.id || this.#state.kind === 'running') this.#heldAt = clock.now();
     try {
       this.#roster = state.roster;
       this.#hasData ||= state.pointer.batch > 0;
@@ -206,63 +232,70 @@ export class Launcher implements Router {
   }
 
   #checkFile(): void {
-    const { clock, log } = this.#parts;
-    const { signal } = this.#stopped;
-    const isBusy = this.#epoch !== null || this.#fileWork !== null || signal.aborted;
+    if (this.#state.kind === 'running') return;
     const isUnheard = !this.#hasData && !this.#roster.launchers[this.#parts.node.id]?.offer;
-    if (isBusy || (clock.now() < this.#checkFileAt && (!isUnheard || this.#fileProblem))) return;
-    this.#isComplete = false;
-    const checked = (problem: string | null): void => {
-      if (problem !== null && problem !== this.#fileProblem) log('error', problem);
-      this.#fileProblem = problem;
-      this.#fileWork = null;
-      this.#checkFileAt = clock.now() + CHECK_FILE_MS;
-    };
-    this.#fileWork = this.#keeper.check(signal).then(
-      () => checked(null),
-      error => checked(signal.aborted ? null : messageOf(error)),
-    );
+    if (this.#checks.beginIfDue(isUnheard, this.#stopping.signal)) this.#isComplete = false;
   }
 
   #decide(): void {
-    const facts = this.#facts();
-    const isWilling = !this.#stopped.signal.aborted && this.#parts.clock.now() >= this.#retryAt;
-    if (this.#epoch !== null) {
-      if (!keepsElection(facts)) this.#epoch.stop();
-    } else if (!isWilling || !campaigns(facts)) this.#withdraw();
-    else if (this.#campaign === null) this.#beginCampaign();
+    const [state, facts] = [this.#state, this.#facts()];
+    const isWilling = !this.#stopping.signal.aborted && this.#parts.clock.now() >= this.#retryAt;
+    switch (state.kind) {
+      case 'standby':
+        if (isWilling && campaigns(facts)) this.#beginCampaign();
+        return;
+      case 'campaigning':
+        if (!isWilling || !campaigns(facts)) this.#withdraw();
+        return;
+      case 'running':
+        if (!keepsElection(facts)) this.#withdraw();
+        return;
+      case 'registering':
+      case 'stopped':
+        return;
+      default:
+        unreachable(state);
+    }
   }
 
   #withdraw(): void {
-    if (this.#epoch !== null) this.#epoch.stop();
-    else this.#campaign?.withdraw.abort();
+    const state = this.#state;
+    if (state.kind === 'running') state.epoch.stop();
+    else if (state.kind === 'campaigning') state.campaign.withdraw.abort();
   }
 
   #beginCampaign(): void {
     const withdraw = new AbortController();
-    // Otherwise elect() would campaign again by itself after a lost election.
-    const once = (lock: Lock) => this.#won(lock).finally(() => withdraw.abort());
+    let won: Promise<void> | undefined;
+    const once = (lock: Lock): Promise<void> => {
+      // Otherwise elect() would campaign again by itself after a lost election.
+      won = this.#won(lock, campaign).finally(() => withdraw.abort());
+      return won;
+    };
     const ended = this.#parts.node
       .elect(ELECTION, once, { ttlMs: TTL_MS, signal: withdraw.signal })
+      .finally(() => won)
       .catch(() => {})
       .then(() => {
-        this.#campaign = null;
+        this.#state = { kind: 'standby' };
       });
-    this.#campaign = { withdraw, ended };
+    const campaign: Campaign = { withdraw, ended };
+    this.#state = { kind: 'campaigning', campaign };
   }
 
-  async #won(lock: Lock): Promise<void> {
-    if (!this.#refresh() || this.#stopped.signal.aborted) return;
+  async #won(lock: Lock, campaign: Campaign): Promise<void> {
+    if (!this.#refresh() || this.#stopping.signal.aborted) return;
     const facts = this.#facts();
     if (!campaigns(facts) || !keepsElection(facts)) return;
     // A takeover that fails is not repeated, because each attempt stops the application that works.
     this.#isOnTrial ||= hasNewRelease(facts.roster, facts.self);
-    this.#epoch = new Epoch(this.#parts, lock);
-    const outcome = await this.#epoch.run();
+    const epoch = new Epoch(this.#parts, lock);
+    this.#state = { kind: 'running', campaign, epoch };
+    const outcome = await epoch.run();
     this.#isComplete = outcome.isComplete;
     await this.#record(outcome);
-    this.#epoch = null;
-    this.#checkFileAt = 0;
+    this.#state = { kind: 'campaigning', campaign };
+    this.#checks.makeDue();
   }
 
   /** The election is still held, so that a failed release does not take over again. */
@@ -282,7 +315,7 @@ export class Launcher implements Router {
     log('error', `${what}: ${failure.reason}${next}`);
     const { release } = settings;
     const start = { ...failure, node: node.name, release, at: Math.floor(wallOf(clock)) };
-    const change = state.change(failed(node.id, start, this.#isOnTrial), this.#stopped.signal);
+    const change = state.change(failed(node.id, start, this.#isOnTrial), this.#stopping.signal);
     await waitAtMost(clock, TTL_MS, change);
   }
 }

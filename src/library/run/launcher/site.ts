@@ -1,5 +1,5 @@
-// The launcher's access to its machine: the application's processes and its file. The folder `machine` implements these
-// interfaces, and the tests in virtual time have a model of them.
+// The launcher's access to its machine: the application's processes and its file. application.ts and the folder `file`
+// implement these interfaces, and the tests in virtual time have a model of them.
 
 import type { FileSize } from '../../sqlite/import-export/page-tables.ts';
 import type { Found, Position } from '../decisions/found-file.ts';

@@ -2,17 +2,18 @@
 
 import * as fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Log } from '../../../core/base/log.ts';
-import type { Application, Changes, Exit, StoredFile } from '../launcher/site.ts';
-import type { LocalFile } from './database-file.ts';
-import { headerAt, notSqliteError } from './file-pages.ts';
-import { usesFile } from './file-use.ts';
-import { databasesOf, type OtherState } from './other-state.ts';
-import { ProcessGroup } from './process-group.ts';
-import { listenersOf } from './process-list.ts';
-import { type Answer, ask, freePort, LOOPBACK, type ReadyRequest } from './ready-check.ts';
-import { limitWal } from './wal-limits.ts';
-import { isBusy, WalReader } from './wal-reader.ts';
+import type { Log } from '../../core/base/log.ts';
+import { isBusy } from './file/busy.ts';
+import type { LocalFile } from './file/database-file.ts';
+import { headerAt, notSqliteError } from './file/file-pages.ts';
+import { usesFile } from './file/file-use.ts';
+import { databasesOf, type OtherState } from './file/other-state.ts';
+import type { Application, Changes, Exit, StoredFile } from './launcher/site.ts';
+import { ProcessGroup } from './process/process-group.ts';
+import { listenersOf } from './process/process-list.ts';
+import { type Answer, ask, freePort, LOOPBACK, type ReadyRequest } from './process/ready-check.ts';
+import { limitWal } from './wal/wal-limits.ts';
+import { WalReader } from './wal/wal-reader.ts';
 
 export interface CommandSettings {
   readonly command: readonly string[];

@@ -15,11 +15,11 @@ import { Background } from '../../sqlite/storage/background.ts';
 import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { DatabaseFile, StoredFile } from '../launcher/site.ts';
+import { userOf } from '../process/process-list.ts';
 import type { Part } from '../state/page-writer.ts';
 import { shareWithWriters } from './file-access.ts';
 import { differingParts, headerAt, headerOf, notSqliteError } from './file-pages.ts';
 import { PathRecord } from './path-record.ts';
-import { userOf } from './process-list.ts';
 import { refuseWrites } from './stale-copy.ts';
 
 /** The files that hold a database's contents. */

@@ -4,10 +4,10 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { sqlite } from '../../sqlite/native.ts';
+import { HAS_PROCESS_LIST, openedBy } from '../process/process-list.ts';
+import { isBusy } from './busy.ts';
 import { shareWithWriters } from './file-access.ts';
 import { headerAt } from './file-pages.ts';
-import { HAS_PROCESS_LIST, openedBy } from './process-list.ts';
-import { isBusy } from './wal-reader.ts';
 
 /** Whether the application has the file open, or opens it for the request that `probe` sends. */
 export async function usesFile(

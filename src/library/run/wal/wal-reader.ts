@@ -9,9 +9,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { FileSize } from '../../sqlite/import-export/page-tables.ts';
 import { type NativeDatabase, resultCodeOf, sqlite } from '../../sqlite/native.ts';
 import { Background } from '../../sqlite/storage/background.ts';
+import { isBusy } from '../file/busy.ts';
+import { differingParts, headerOf } from '../file/file-pages.ts';
 import type { Changes, StoredFile } from '../launcher/site.ts';
 import type { Part } from '../state/page-writer.ts';
-import { differingParts, headerOf } from './file-pages.ts';
 import { MEMORY_BYTES_MAX, UnsentPages } from './unsent-pages.ts';
 import { readPosition, type WalPosition } from './wal-index.ts';
 
@@ -21,8 +22,6 @@ const HEADER_BYTES = { wal: 32, frame: 24 };
 const READ_BYTES = 1024 * 1024;
 /** A checkpoint of more than this runs in a thread. */
 const BLOCKING_BYTES_MAX = 16 * 1024 * 1024;
-/** BUSY and PROTOCOL. */
-const BUSY_CODES = [5, 15];
 const SQLITE_NOTADB = 26;
 
 export interface ReaderSettings {
@@ -31,10 +30,6 @@ export interface ReaderSettings {
   readonly stored: StoredFile;
   /** The time of modification that the file had when it was written from `stored`. */
   readonly writtenAtMs: number | null;
-}
-
-export function isBusy(error: unknown): boolean {
-  return BUSY_CODES.includes(resultCodeOf(error) ?? 0);
 }
 
 export class WalReader implements Changes {

@@ -4,8 +4,8 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Log } from '../../../core/base/log.ts';
 import { isInside } from '../../../core/base/system-path.ts';
+import { openedBy } from '../process/process-list.ts';
 import { headerAt } from './file-pages.ts';
-import { openedBy } from './process-list.ts';
 
 const NAMES_MAX = 10;
 const WARNED_MAX = 1000;

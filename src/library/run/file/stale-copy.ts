@@ -3,8 +3,8 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { type NativeDatabase, sqlite } from '../../sqlite/native.ts';
-import { userOf } from './process-list.ts';
-import { isBusy } from './wal-reader.ts';
+import { userOf } from '../process/process-list.ts';
+import { isBusy } from './busy.ts';
 
 const RETRY_MS = 5;
 const CHECK_MS = 2000;

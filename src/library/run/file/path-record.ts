@@ -8,7 +8,7 @@ import { messageOf } from '../../../core/base/errors.ts';
 import { type NativeDatabase, sqlite } from '../../sqlite/native.ts';
 import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import type { Position } from '../decisions/found-file.ts';
-import { isBusy } from './wal-reader.ts';
+import { isBusy } from './busy.ts';
 
 export interface Recorded {
   /** As in Found. */

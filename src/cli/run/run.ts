@@ -19,7 +19,7 @@ export interface RunFlags {
   readonly file: string;
   readonly ready: string;
   readonly port?: number;
-  readonly appPort?: number;
+  readonly appPort?: never;
   readonly dataDir?: string;
   readonly release?: string;
   readonly backup?: string;
@@ -79,7 +79,7 @@ function settingsOf(
       'openssl rand -hex 32     makes one',
     ]);
   return {
-    ...{ file: flags.file, ready: flags.ready, appPort: flags.appPort, sqlToken },
+    ...{ file: flags.file, ready: flags.ready, sqlToken },
     ...{ startMs: flags.startTimeout, stopMs: flags.stopTimeout },
     name: variable(env, 'KONTIKI_NAME') ?? NAME,
     dataDir: flags.dataDir ?? variable(env, 'KONTIKI_DATA_DIR'),

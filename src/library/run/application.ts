@@ -10,7 +10,7 @@ import { usesFile } from './file/file-use.ts';
 import { databasesOf, type OtherState } from './file/other-state.ts';
 import type { Application, Changes, Exit, StoredFile } from './launcher/site.ts';
 import { ProcessGroup } from './process/process-group.ts';
-import { listenersOf } from './process/process-list.ts';
+import { listeningPortsOf } from './process/process-list.ts';
 import { type Answer, ask, freePort, LOOPBACK, type ReadyRequest } from './process/ready-check.ts';
 import { limitWal } from './wal/wal-limits.ts';
 import { WalReader } from './wal/wal-reader.ts';
@@ -18,7 +18,6 @@ import { WalReader } from './wal/wal-reader.ts';
 export interface CommandSettings {
   readonly command: readonly string[];
   readonly env: NodeJS.ProcessEnv;
-  readonly appPort: number | undefined;
   readonly ready: ReadyRequest;
 }
 
@@ -60,7 +59,7 @@ export class LocalApplication implements Application {
   }
 
   static async start(parts: ApplicationParts): Promise<LocalApplication> {
-    return new LocalApplication(parts, await freePort(parts.appPort));
+    return new LocalApplication(parts, await freePort());
   }
 
   get suspendedMs(): number {
@@ -75,16 +74,16 @@ export class LocalApplication implements Application {
       return problemOf(answer, this.#parts.ready.path);
     }
     if (performance.now() - this.#otherPorts.at > INSPECT_MS) {
-      const ports = listenersOf(this.#group.processes).map(({ port }) => port);
+      const ports = listeningPortsOf(this.#group.processes);
       this.#otherPorts = { ports: [...new Set(ports)], at: performance.now() };
     }
     const ports = this.#otherPorts.ports.filter(port => port !== this.port);
     const seen = ports.length === 0 ? '' : `, but it listens on ${ports.join(' and ')}`;
-    return `nothing listens on port ${this.port} of loopback${seen}. If the application ignores the variable PORT, give its port as --app-port`;
+    return `nothing listens on port ${this.port} of loopback${seen}. The application must listen on $PORT. If it takes a flag or another variable, pass $PORT on with sh -c`;
   }
 
   async attach(stored: StoredFile, signal: AbortSignal): Promise<Changes> {
-    const { file, otherState, log } = this.#parts;
+    const { file, otherState } = this.#parts;
     this.#checkFile(stored);
     if (!(await usesFile(file.path, this.#group.processes, () => this.probe())))
       throw this.#unusedError();
@@ -94,14 +93,6 @@ export class LocalApplication implements Application {
     const check = () => otherState.check(this.#group.processes);
     this.#timers.push(setInterval(check, OTHER_STATE_MS));
     check();
-    const isExposed = listenersOf(this.#group.processes).some(
-      ({ port, isLoopback }) => port === this.#parts.appPort && !isLoopback,
-    );
-    if (isExposed)
-      log(
-        'warn',
-        `other machines can reach the application directly, on port ${this.port}. Its answers there do not wait for the replication of ${file.path}, so send all clients to --port`,
-      );
     return reader;
   }
 

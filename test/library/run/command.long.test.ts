@@ -3,7 +3,6 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
@@ -275,7 +274,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     ],
     'a wrong port': (_, port) => [
       { env: { OWN_PORT: `${port}` }, flags: ['--start-timeout', '5s'] },
-      `it listens on ${port}. If the application ignores`,
+      `it listens on ${port}. The application must listen on $PORT`,
     ],
     'a wrong command': () => [{ command: ['no-such-program'] }, 'there is no such program'],
     'exclusive locking': () => [
@@ -316,23 +315,9 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(member.log).not.toContain('serves on this node');
   });
 
-  test('rule 2: the start waits until --app-port is free', async () => {
-    const [port] = await freePorts(1);
-    const earlier = createServer(socket => socket.destroy()).listen(port, '127.0.0.1');
-    await using cluster = await lone({
-      flags: ['--app-port', `${port}`],
-      env: { OWN_PORT: `${port}` },
-    });
-    await cluster.member
-      .start()
-      .logs(`another process listens on port ${port}`)
-      .finally(() => earlier.close());
-    expect(cluster.starts).toEqual([]);
-    expect(await cluster.member.call('add', 'a')).toBe(1);
-  });
-
   test.for([
     [{ env: { KONTIKI_ONE_MACHINE: undefined, NODE_ENV: 'production' } }, 'Set KONTIKI_PEERS'],
+    [{ flags: ['--app-port', '8080'] }, 'listen on $PORT'],
     [{ ready: 'health' }, '--ready is'],
     [{ file: '.' }, 'is a folder'],
     [{ env: { KONTIKI_SQL_TOKEN: 'short' } }, 'at least 16'],

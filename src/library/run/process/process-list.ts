@@ -4,11 +4,6 @@ import * as fs from 'node:fs';
 
 export const HAS_PROCESS_LIST = process.platform === 'linux' && fs.existsSync('/proc/self/stat');
 
-export interface Listener {
-  readonly port: number;
-  readonly isLoopback: boolean;
-}
-
 /** The running processes of a group. It leaves out zombies, which stay for good if this program is process 1. */
 export function processesOf(group: number): number[] {
   return allProcesses().filter(pid => statOf(pid).group === group && folderOf(pid) !== null);
@@ -39,7 +34,7 @@ export function userOf(path: string): number | undefined {
   return allProcesses().find(pid => pid !== process.pid && openedBy([pid]).includes(path));
 }
 
-export function listenersOf(pids: readonly number[]): Listener[] {
+export function listeningPortsOf(pids: readonly number[]): number[] {
   const opened = openedBy(pids);
   const lines = ['tcp', 'tcp6'].flatMap(name =>
     orElse('', () => fs.readFileSync(`/proc/net/${name}`, 'latin1')).split('\n'),
@@ -47,8 +42,7 @@ export function listenersOf(pids: readonly number[]): Listener[] {
   return lines.flatMap(line => {
     const [, address = '', , state, , , , , , inode] = line.trim().split(/\s+/);
     if (state !== '0A' || !opened.includes(`socket:[${inode}]`)) return [];
-    const [host = '', port = ''] = address.split(':');
-    return { port: Number.parseInt(port, 16), isLoopback: /7F$|^0{24}01000000$/.test(host) };
+    return Number.parseInt(address.split(':')[1]!, 16);
   });
 }
 

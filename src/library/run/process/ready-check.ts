@@ -1,7 +1,7 @@
 // The application's port on loopback, and the requests for its ready path.
 
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { type AddressInfo, createServer } from 'node:net';
 import { http } from '../../../core/base/system-http.ts';
 
 /** An application that listens on `localhost` may have only the second. */
@@ -35,28 +35,10 @@ export function ask(host: string, port: number, ready: ReadyRequest): Promise<An
 }
 
 /** Rule 2: an earlier instance that still listens would take the writes. */
-export async function freePort(given: number | undefined): Promise<number> {
-  if (given === undefined) {
-    const server = createServer().listen(0, LOOPBACK[0]);
-    await once(server, 'listening');
-    const { port } = server.address() as AddressInfo;
-    await once(server.close(), 'close');
-    return port;
-  }
-  for (const host of LOOPBACK)
-    if (await accepts(host, given))
-      throw new Error(
-        `another process listens on port ${given} (--app-port). Stop it, or give each node of this machine its own port`,
-      );
-  return given;
-}
-
-function accepts(host: string, port: number): Promise<boolean> {
-  return new Promise(resolve => {
-    const socket = connect(port, host, () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.on('error', () => resolve(false));
-  });
+export async function freePort(): Promise<number> {
+  const server = createServer().listen(0, LOOPBACK[0]);
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
 }

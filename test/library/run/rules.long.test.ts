@@ -335,7 +335,8 @@ describe("the user's file", () => {
       for (const machine of all.machines) machine.release = 'broken';
     });
     await world.until(() => world.starts.length > 0);
-    for (const machine of world.machines) await world.stop(machine);
+    // The third stops first, because a launcher that starts without a quorum leaves its path blocked.
+    for (const machine of world.machines.toReversed()) await world.stop(machine);
     const [first, second, third] = world.machines as [Machine, Machine, Machine];
     expect(third.disk.putUsersFile([41], world)).toBe(true);
     for (const machine of [first, second]) await world.start(machine, 'v1');

@@ -19,6 +19,6 @@ function refuseRemote(flag: string, urls: readonly string[]): void {
   const open = urls.find(url => !isLoopback(parseUrl(flag, url).host));
   if (open === undefined) return;
   throw new ConfigError(
-    `--${flag}: anyone who reaches ${open} could read and change all data, without a password. Give all members the same --peer-secret-file, or certificates (--peer-cert-file); a running cluster must be stopped for that. If only the members can reach the port, pass --allow-insecure-peers`,
+    `--${flag}: anyone who reaches ${open} could read and change all data, without a password. Give all members the same --peer-secret-file, or certificates (--peer-cert-file, or with --config-file its peer-transport-security); a running cluster must be stopped for that. If only the members can reach the port, pass --allow-insecure-peers`,
   );
 }

@@ -318,6 +318,15 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   test.for([
     [{ env: { KONTIKI_ONE_MACHINE: undefined, NODE_ENV: 'production' } }, 'Set KONTIKI_PEERS'],
     [{ flags: ['--app-port', '8080'] }, 'listen on $PORT'],
+    [
+      {
+        env: {
+          KONTIKI_PEERS: '127.0.0.1:1,127.0.0.1:2,127.0.0.1:3',
+          KONTIKI_ADDRESS: '127.0.0.1:1',
+        },
+      },
+      'needs --release',
+    ],
     [{ ready: 'health' }, '--ready is'],
     [{ file: '.' }, 'is a folder'],
     [{ env: { KONTIKI_SQL_TOKEN: 'short' } }, 'at least 16'],

@@ -90,6 +90,7 @@ export class Member {
       ...{ DB: this.file, STARTS: join(folder, 'starts'), KONTIKI_ONE_MACHINE: 'true' },
       ...{ KONTIKI_ADMIN_PORT: `${this.adminPort}`, KONTIKI_SQL_TOKEN: TOKEN, HOST: '127.0.0.1' },
       ...(members.length > 1 && { KONTIKI_PEERS: peers, KONTIKI_ADDRESS: this.name }),
+      ...(members.length > 1 && { KONTIKI_RELEASE: 'first' }),
       ...{ ...defaults(this).env, ...given.env },
     };
     const own = [

@@ -266,6 +266,16 @@ describe('the succession', () => {
     await world.clock.advance(3000);
     expect(world.starts.map(({ release }) => release)).toEqual(['v1', 'v2', 'v2']);
     await world.kill(updated);
+    await world.clock.advance(20_000);
+    expect([world.active, launcherOf(other).status.waitsFor]).toEqual([
+      undefined,
+      expect.stringContaining(
+        `Start node ${updated.id}, or restart another node with that release`,
+      ),
+    ]);
+    await expect(launcherOf(other).replace('new.db')).rejects.toThrow('with the release "v2"');
+    // A scale-down ends the wait.
+    await world.run(world.cluster.node(other.id).members.remove(updated.id));
     expect((await world.serving(3000)).release).toBe('v1');
   });
 
@@ -278,17 +288,17 @@ describe('the succession', () => {
       await world.until(() => world.active === updated);
       if (fault === 'a crash') await world.kill(updated);
       else world.isolate(updated, true);
-      await world.until(() => world.active?.release === 'v1');
+      await world.clock.advance(15_000);
       world.heal();
       if (fault === 'a crash') await world.start(updated);
       await world.until(() => world.active === updated, 10_000);
       await world.deploy(updated, 'v1');
       await world.clock.advance(10_000);
-      expect(world.starts.map(({ release }) => release)).toEqual(['v1', 'v2', 'v1', 'v2', 'v1']);
+      expect(world.starts.map(({ release }) => release)).toEqual(['v1', 'v2', 'v2', 'v1']);
     },
   );
 
-  test('a new release that crashes soon after each start gives way, and stops the rollout', async () => {
+  test('a new release that crashes soon after each start stops the rollout, and gives way only to a rollback', async () => {
     await using world = await serving();
     const machine = world.standbys[0]!;
     await world.deploy(machine, 'v2');
@@ -297,7 +307,10 @@ describe('the succession', () => {
       applicationOf(machine).crash(1);
     }
     await world.clock.advance(5000);
-    expect([world.active!.release, launcherOf(machine).isReady]).toEqual(['v1', false]);
+    expect([world.active!.release, launcherOf(machine).isReady]).toEqual(['v2', false]);
+    expect(world.starts.map(({ release }) => release)).toEqual(['v1', 'v2', 'v2', 'v2']);
+    await world.deploy(machine, 'v1');
+    expect((await world.serving(3000)).release).toBe('v1');
   });
 });
 

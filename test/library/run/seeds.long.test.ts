@@ -85,7 +85,11 @@ async function simulate(seed: number): Promise<string[]> {
   await clock.advance(1000);
   isDone = true;
   await world.run(Promise.all(clients));
-  await world.kill(await world.serving());
+  const active = await world.serving();
+  await world.kill(active);
+  // No other release stands in for the one that has served last.
+  if (!machines.some(one => one !== active && one.release === active.release))
+    await world.start(active);
   const last = await world.serving();
   expect(await world.run(world.call(last, 'get'))).toBeGreaterThan(0);
   await clock.advance(500);

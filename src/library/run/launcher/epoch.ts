@@ -78,6 +78,11 @@ export class Epoch {
     this.#lock = lock;
   }
 
+  /** Null if it has never served. */
+  get servedMs(): number | null {
+    return this.#servesSince === null ? null : this.#parts.clock.now() - this.#servesSince;
+  }
+
   /** A start ends at once, because it leaves no trace. */
   stop(): void {
     this.#stopping.abort();
@@ -86,7 +91,7 @@ export class Epoch {
 
   /** Never rejects. */
   async run(): Promise<Outcome> {
-    const { clock, log } = this.#parts;
+    const { log } = this.#parts;
     const forget = onAbort(this.#lock.signal, () => this.#ended.abort(new Deposed()));
     let isComplete = false;
     try {
@@ -97,7 +102,7 @@ export class Epoch {
     }
     this.#ended.abort(new Stopped());
     this.#setRoute(null);
-    const servedMs = this.#servesSince === null ? null : clock.now() - this.#servesSince;
+    const { servedMs } = this;
     const failure = this.#failure();
     await this.#application?.close().catch(error => log('error', messageOf(error)));
     forget();

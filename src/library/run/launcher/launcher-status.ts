@@ -4,7 +4,7 @@ import type { LocalProblem } from '../../../core/base/member-status.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import type { ApplicationStatus } from '../../../shared/health/report.ts';
-import { firstData, type SuccessionFacts } from '../decisions/succession.ts';
+import { awaitedMembers, firstData, type SuccessionFacts } from '../decisions/succession.ts';
 import type { DatabaseFile } from './site.ts';
 
 type NameOf = (id: NodeId) => string;
@@ -26,6 +26,9 @@ function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: Databa
   const { roster, members, hasData, queue } = facts;
   if (members.length === 0) return 'This node has not joined its cluster yet.';
   if (queue[0] !== undefined) return `It is starting or stopping on ${nameOf(queue[0])}.`;
+  const awaited = awaitedMembers(facts).map(nameOf).join(' or ');
+  if (awaited !== '')
+    return `The release ${JSON.stringify(roster.release)} has served last, and may have migrated the database. Start ${awaited}, or restart another node with that release. To go back, deploy the previous code with a new --release.`;
   const first = hasData ? null : firstData(roster, members);
   if (first === null || !('nodes' in first)) return 'The nodes wait before their next attempt.';
   const names = first.nodes.map(nameOf).join(', ');

@@ -10,6 +10,7 @@ import type { ApplicationStatus } from '../../../shared/health/report.ts';
 import { type Candidate, portOf } from '../../node/runtime/application-port.ts';
 import { EMPTY_ROSTER, failed, type Roster, registered, replacing } from '../decisions/roster.ts';
 import {
+  awaitedMembers,
   campaigns,
   hasNewRelease,
   isProven,
@@ -83,6 +84,8 @@ export class Launcher implements Router {
       ...{ ...given, state, clock, log },
       prepare: async writer => {
         await this.#checks.pending;
+        // A deposed node may have served a new release until this epoch's claim.
+        if (this.#refresh()) this.#decide();
         await this.#keeper.prepare(writer);
       },
       routeChanged: () => this.onTick(),
@@ -112,7 +115,7 @@ export class Launcher implements Router {
   get isReady(): boolean {
     const { node } = this.#parts;
     const isWilling = this.#isRegistered && !this.#stopping.signal.aborted;
-    return isWilling && isProven(this.#roster, node.id) && node.health().isReady;
+    return isWilling && node.health().isReady && isProven(this.#facts()) && !this.#keepsCrashing;
   }
 
   get status(): ApplicationStatus {
@@ -133,6 +136,10 @@ export class Launcher implements Router {
     if (keeper.replacement !== null) throw new Error('another replacement is waiting');
     if (!this.#isRegistered || !mayRun(this.#facts()))
       throw new Error('the cluster has not started yet. `kontiki status` says what it waits for');
+    if (awaitedMembers(this.#facts()).length > 0)
+      throw new Error(
+        `this node would start another release on it. Give --url a node with the release ${JSON.stringify(this.#roster.release)}`,
+      );
     const done = new Promise<string | null>((resolve, reject) => {
       keeper.replacement = { source, resolve, reject };
     });
@@ -170,6 +177,13 @@ export class Launcher implements Router {
 
   get #isRegistered(): boolean {
     return this.#state.kind !== 'registering';
+  }
+
+  /** A new release that has failed twice stops the rollout, also while it serves again. */
+  get #keepsCrashing(): boolean {
+    const state = this.#state;
+    if (state.kind !== 'running' || !this.#isOnTrial || this.#failures < 2) return false;
+    return (state.epoch.servedMs ?? 0) < STABLE_MS;
   }
 
   get #queue(): readonly Candidate[] {

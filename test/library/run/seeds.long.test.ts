@@ -113,10 +113,10 @@ describe('kontiki run in virtual time', () => {
 
   async function firstViolations(): Promise<string[]> {
     giveCrashHints();
-    // About one seed in four finds it.
-    for (let seed = 8; ; seed++) {
+    // Only some seeds find it.
+    for (let seed = 1; ; seed++) {
       const violations = await simulate(seed);
-      if (violations.length > 0 || seed === 15) return violations;
+      if (violations.length > 0 || seed === 8) return violations;
     }
   }
 

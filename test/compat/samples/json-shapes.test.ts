@@ -74,6 +74,7 @@ import {
   encodeFirstFormat,
   type TransactionCommand,
 } from '../../../src/library/node/tables/transaction-table.ts';
+import type { Roster } from '../../../src/library/run/decisions/roster.ts';
 import { LEGACY_OFF, LEGACY_ON } from '../../../src/library/sqlite/machine/drafts.ts';
 import { pack } from '../../../src/library/sqlite/machine/recording.ts';
 import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
@@ -618,6 +619,9 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     jsonCodec.encode(
       pack([{ time: 1, format: 9, steps: [LEGACY_ON, LEGACY_OFF].map(({ sql }) => [sql, [], 0]) }]),
     ),
+  ],
+  'file access': [
+    JSON.stringify({ access: { mode: 0o600, uid: 1, gid: 2 } } satisfies Partial<Roster>),
   ],
 };
 

@@ -98,16 +98,21 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(query(keptBy(member, 'found')[0]!, COUNTER)).toBe(41);
   });
 
-  test('the file is for those who may write its folder', async () => {
-    await using cluster = await lone();
-    const { member } = cluster;
-    if (process.getuid!() === 0) fs.chownSync(member.folder, 33, 33);
-    fs.chmodSync(member.folder, 0o775);
-    makeFile(member.file, 1);
+  test('the file keeps its mode on every node, also after a chmod', async () => {
+    await using cluster = await Launchers.create(3);
+    for (const { folder } of cluster.members) fs.chmodSync(folder, 0o777);
+    const { file } = cluster.members[0]!;
+    makeFile(file, 1);
+    fs.chmodSync(file, 0o600);
+    if (process.getuid!() === 0) fs.chownSync(file, 33, 33);
+    const { uid, gid } = fs.statSync(file);
     await cluster.startAll();
-    const { uid, gid } = fs.statSync(member.folder);
+    const first = await cluster.active();
     for (const end of ['', '-wal', '-shm'])
-      expect(fs.statSync(member.file + end)).toMatchObject({ uid, gid, mode: 0o100660 });
+      expect(fs.statSync(first.file + end)).toMatchObject({ uid, gid, mode: 0o100600 });
+    fs.chmodSync(first.file, 0o640);
+    await first.stop();
+    expect(fs.statSync((await cluster.active()).file)).toMatchObject({ uid, gid, mode: 0o100640 });
   });
 
   test('rules 11 and 16: a stop waits for requests and the whole group, and leaves a file that the user may change', async () => {

@@ -100,6 +100,8 @@ export class ModelSite implements Site, DatabaseFile {
     return { kind: file === null ? 'none' : file.isOwn ? 'own' : 'foreign', ...record };
   }
 
+  access(): undefined {}
+
   async hash(): Promise<string> {
     return this.disk.file!.image.join();
   }

@@ -13,6 +13,8 @@ const LIMIT_MS = { read: 60_000, write: 600_000 };
 
 /** A string, so that bundlers need no second entry point. A write runs to its end, also if its rows are cut off. */
 const PROGRAM = `
+// VACUUM INTO makes a copy of the database.
+process.umask(0o077);
 process.once('message', ({ path, sql, readOnly }) => {
   let answer;
   try {

@@ -33,6 +33,13 @@ export interface Serving {
   readonly key: string;
 }
 
+/** The permissions and the owner of the application's file. */
+export interface FileAccess {
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+}
+
 export interface Roster {
   /** The release that has served last. */
   readonly release: string | null;
@@ -43,6 +50,8 @@ export interface Roster {
   readonly failure: FailedStart | null;
   /** The hash of the file with which the cluster began. */
   readonly seed: string | null;
+  /** As the active node has last seen it. Absent before cluster format 13. */
+  readonly access?: FileAccess;
   readonly launchers: Readonly<Record<NodeId, LauncherRecord>>;
 }
 
@@ -91,6 +100,10 @@ export function replacing(id: NodeId, isWanted: boolean): RosterChange {
 
 export function seeded(hash: string): RosterChange {
   return roster => ({ ...roster, seed: hash });
+}
+
+export function withAccess(access: FileAccess | undefined, change: RosterChange): RosterChange {
+  return roster => ({ ...change(roster), ...(access && { access }) });
 }
 
 export function served(serving: Serving, release: string): RosterChange {

@@ -5,20 +5,23 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { copyFile, open, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { invalid } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { hasCode } from '../../../core/base/files.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { chunksOf } from '../../sqlite/import-export/page-tables.ts';
-import { resultCodeOf } from '../../sqlite/native.ts';
+import { type NativeDatabase, resultCodeOf, sqlite } from '../../sqlite/native.ts';
 import { Background } from '../../sqlite/storage/background.ts';
 import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
+import type { FileAccess } from '../decisions/roster.ts';
 import type { DatabaseFile, StoredFile } from '../launcher/site.ts';
 import { userOf } from '../process/process-list.ts';
 import type { Part } from '../state/page-writer.ts';
-import { shareWithWriters } from './file-access.ts';
-import { differingParts, headerAt, headerOf, notSqliteError } from './file-pages.ts';
+import { accessOf, giveAccess } from './file-access.ts';
+import { differingParts, headerAt, headerOf } from './file-pages.ts';
+import { notSqliteError } from './not-sqlite.ts';
 import { PathRecord } from './path-record.ts';
 import { refuseWrites } from './stale-copy.ts';
 
@@ -66,6 +69,10 @@ export class LocalFile implements DatabaseFile {
     const isAsLeft = left?.stamp === stampOf(this.path) && stats[1] === undefined;
     if (isOwn ? isUnchanged : isAsLeft) return found('own');
     return found(stats.every(one => !one?.size) ? 'empty' : 'foreign');
+  }
+
+  access(): FileAccess | undefined {
+    return accessOf(this.path);
   }
 
   async hash(): Promise<string> {
@@ -143,7 +150,7 @@ export class LocalFile implements DatabaseFile {
     return target;
   }
 
-  async write(stored: StoredFile, cluster: number): Promise<void> {
+  async write(stored: StoredFile, cluster: number, access: FileAccess | undefined): Promise<void> {
     const isNew = stored.pageCount === 0;
     if (!isNew) await this.#writeWork(stored, false);
     this.unblock();
@@ -152,7 +159,7 @@ export class LocalFile implements DatabaseFile {
     this.#record.write({ cluster, isOwn: true });
     this.writtenAtMs = null;
     if (isNew) return;
-    shareWithWriters(this.#work, dirname(this.path));
+    giveAccess(this.#work, this.path, access);
     fs.utimesSync(this.#work, WRITTEN_AT, WRITTEN_AT);
     fs.renameSync(this.#work, this.path);
     this.writtenAtMs = fs.statSync(this.path).mtimeMs;
@@ -269,8 +276,33 @@ export class LocalFile implements DatabaseFile {
   }
 }
 
-/** Returns the file's size, or throws if it can't be replicated. It is cheap, so a caller can ask before it stops the application. */
-export function checkSource(source: string): number {
+/** Throws unless the file can replace the database. It is cheap, so a caller can ask before it stops the application. */
+export function checkReplacement(source: string): void {
+  if (checkSource(source) === 0) throw new Error(`${source} is empty`);
+  if (!hasTables(source))
+    throw new Error(
+      `${source} has no tables, so it would erase the database. Check the step that has made it`,
+    );
+}
+
+function hasTables(source: string): boolean {
+  const url = pathToFileURL(source);
+  // Otherwise SQLite would leave side files beside a file in WAL mode.
+  if (!statOf(`${source}-wal`)?.size) url.search = 'immutable=1';
+  let db: NativeDatabase | undefined;
+  try {
+    db = new (sqlite().DatabaseSync)(url, { readOnly: true });
+    const tables = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'";
+    return db.prepare(tables).get() !== undefined;
+  } catch (error) {
+    throw new Error(`${source} is damaged or incomplete: ${messageOf(error)}`);
+  } finally {
+    db?.close();
+  }
+}
+
+/** Returns the file's size, or throws if it can't be replicated. */
+function checkSource(source: string): number {
   const stat = statOf(source);
   if (!stat?.isFile()) throw new Error(`${source} is not a file on this node`);
   if (stat.size > 0 && headerAt(source) === null) throw notSqliteError(source);

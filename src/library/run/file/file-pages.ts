@@ -38,12 +38,6 @@ export function headerAt(path: string): Header | null {
   }
 }
 
-export function notSqliteError(path: string): Error {
-  return new Error(
-    `${path} is encrypted, or is no SQLite database. Check --file. To protect the data at rest, encrypt the volume instead of the file`,
-  );
-}
-
 /** Yields the pages of the file that differ from the stored ones. No part is the last of its batch. */
 export async function* differingParts(
   file: number,

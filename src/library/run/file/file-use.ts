@@ -2,11 +2,10 @@
 // as a migration, proves nothing. Call this before the launcher attaches to the file (rule 7).
 
 import * as fs from 'node:fs';
-import { dirname } from 'node:path';
 import { sqlite } from '../../sqlite/native.ts';
 import { HAS_PROCESS_LIST, openedBy } from '../process/process-list.ts';
 import { isBusy } from './busy.ts';
-import { shareWithWriters } from './file-access.ts';
+import { accessOf, giveAccess } from './file-access.ts';
 import { headerAt } from './file-pages.ts';
 
 /** Whether the application has the file open, or opens it for the request that `probe` sends. */
@@ -22,7 +21,7 @@ export async function usesFile(
   // SQLite fills an empty index when it opens the file, and deletes it when it closes.
   const index = `${path}-shm`;
   fs.writeFileSync(index, '', { flag: 'a' });
-  shareWithWriters(index, dirname(path));
+  giveAccess(index, path, accessOf(path));
   await probe();
   return fs.statSync(index, { throwIfNoEntry: false })?.size !== 0;
 }

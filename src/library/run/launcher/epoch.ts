@@ -7,13 +7,19 @@ import type { Log } from '../../../core/base/log.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
 import { portOf } from '../../node/runtime/application-port.ts';
 import type { Pointer } from '../../sqlite/import-export/page-tables.ts';
-import { type Serving, served, stoppedServing } from '../decisions/roster.ts';
+import {
+  type FileAccess,
+  type Serving,
+  served,
+  stoppedServing,
+  withAccess,
+} from '../decisions/roster.ts';
 import { Deposed, PageWriter } from '../state/page-writer.ts';
 import type { RunNode, RunState } from '../state/run-state.ts';
 import { Gate } from './gate.ts';
 import { OpenRequests } from './open-requests.ts';
 import type { LocalRoute } from './route.ts';
-import type { Application, Exit, Site, StoredFile } from './site.ts';
+import type { Application, DatabaseFile, Exit, Site, StoredFile } from './site.ts';
 
 export const ELECTION = 'application';
 
@@ -51,6 +57,7 @@ export interface Outcome {
   readonly isComplete: boolean;
 }
 
+const FILE_ACCESS_FORMAT = 13;
 const POLL_MS = 50;
 const PROGRESS_MS = 10_000;
 const PROBE_EVERY_MS = 2000;
@@ -132,7 +139,7 @@ export class Epoch {
     const writer = await PageWriter.claim(state, { cluster: node.cluster, epoch }, signal);
     await this.#parts.prepare(writer);
     const stored = storedFile(state, writer.pointer, signal);
-    await site.file.write(stored, node.cluster);
+    await site.file.write(stored, node.cluster, state.roster.access);
     signal.throwIfAborted();
     const application = await site.start();
     this.#application = application;
@@ -148,7 +155,7 @@ export class Epoch {
     const gate = new Gate({ changes, writer, confirm: () => this.#confirm(), ended: this.#ended });
     const { host, port, release } = settings;
     const serving: Serving = { epoch, node: node.id, host, port, key: settings.newKey() };
-    await gate.open(served(serving, release));
+    await gate.open(withAccess(accessToRecord(node, site.file), served(serving, release)));
     this.#servesSince = clock.now();
     log('info', `the application serves on this node, after ${secondsSince(clock, begunAt)}`);
     const address = { host: application.host, port: application.port };
@@ -192,6 +199,7 @@ export class Epoch {
     for (let readyAt = runningMs(); ;) {
       await pause(clock, PROBE_EVERY_MS);
       if (this.route === null) return;
+      this.#recordAccess().catch(() => {});
       const problem = await application.probe();
       if (problem === null) readyAt = runningMs();
       else if (this.route !== null && runningMs() - readyAt >= UNREADY_MS_MAX)
@@ -201,6 +209,18 @@ export class Epoch {
     }
   }
 
+  /** Replicates a chmod or chown. After a failure, the next call tries again. */
+  async #recordAccess(): Promise<void> {
+    const { node, state, site } = this.#parts;
+    const access = accessToRecord(node, site.file);
+    if (access === undefined || JSON.stringify(access) === JSON.stringify(state.roster.access))
+      return;
+    await state.change(
+      withAccess(access, roster => roster),
+      this.#ended.signal,
+    );
+  }
+
   /** Rule 11. The gate stays open, so that the application can still answer while it shuts down. */
   async #finish({ gate, requests, epoch }: LocalRoute): Promise<void> {
     const { state, settings, clock, log } = this.#parts;
@@ -208,7 +228,7 @@ export class Epoch {
     const within = (work: Promise<unknown>) => this.#unlessEnded(waitAtMost(clock, stepMs, work));
     this.#setRoute(null);
     state.change(stoppedServing(epoch), this.#ended.signal).catch(() => {});
-    await within(requests.finished());
+    await within(Promise.all([requests.finished(), this.#recordAccess().catch(() => {})]));
     requests.cut('endless');
     await this.#unlessEnded(this.#application!.stop(stepMs));
     await within(Promise.all([gate.pass(), requests.finished()]));
@@ -260,6 +280,10 @@ export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSign
     return state.chunk(pointer, first);
   };
   return { pageSize, pageCount, chunk };
+}
+
+export function accessToRecord(node: RunNode, file: DatabaseFile): FileAccess | undefined {
+  return node.clusterFormat >= FILE_ACCESS_FORMAT ? file.access() : undefined;
 }
 
 function secondsSince(clock: Clock, from: number): string {

@@ -4,11 +4,11 @@
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { type FileAction, fileAction } from '../decisions/found-file.ts';
-import { type Offer, offered, replacing, seeded } from '../decisions/roster.ts';
+import { type Offer, offered, replacing, seeded, withAccess } from '../decisions/roster.ts';
 import { firstData } from '../decisions/succession.ts';
 import type { PageWriter } from '../state/page-writer.ts';
 import type { RunNode, RunState } from '../state/run-state.ts';
-import { storedFile } from './epoch.ts';
+import { accessToRecord, storedFile } from './epoch.ts';
 import type { DatabaseFile } from './site.ts';
 
 interface KeeperParts {
@@ -66,7 +66,8 @@ export class FileKeeper {
         );
       if (isOwn) {
         log('info', `the cluster begins with ${file.path}`);
-        await writer.write(this.#read(file.path, writer), seeded(first.hash));
+        const change = withAccess(accessToRecord(node, file), seeded(first.hash));
+        await writer.write(this.#read(file.path, writer), change);
         log('info', `the file is replicated, and the original is now ${file.move('original')}`);
       }
     } else if (action === 'adopt') {
@@ -96,7 +97,7 @@ export class FileKeeper {
     }
     if (!(isComplete && (await file.leave(position)))) {
       if ((await this.#clear()) === 'adopt') return;
-      await file.write(storedFile(state, pointer), node.cluster);
+      await file.write(storedFile(state, pointer), node.cluster, state.roster.access);
       await file.leave(position);
     }
     log('info', `${file.path} is a complete SQLite file again`);
@@ -141,7 +142,9 @@ export class FileKeeper {
     const { node, state, file } = this.#parts;
     const stored = storedFile(state, writer.pointer);
     const kept = stored.pageCount === 0 ? null : await file.keep(stored);
-    await writer.write(this.#read(source, writer), replacing(node.id, false));
+    // A replacement leaves the mode as it was.
+    const access = source === file.path ? accessToRecord(node, file) : undefined;
+    await writer.write(this.#read(source, writer), withAccess(access, replacing(node.id, false)));
     return kept;
   }
 

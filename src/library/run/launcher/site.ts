@@ -3,6 +3,7 @@
 
 import type { FileSize } from '../../sqlite/import-export/page-tables.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
+import type { FileAccess } from '../decisions/roster.ts';
 import type { Batch } from '../state/page-writer.ts';
 
 /** The file as the cluster has it. */
@@ -17,12 +18,14 @@ export interface Site {
   start(): Promise<Application>;
 }
 
-/** Its calls come one at a time, and never while an application runs. */
+/** Its calls come one at a time, and except for access() never while an application runs. */
 export interface DatabaseFile {
   readonly path: string;
   /** The folder with the launcher's records and the files that it has moved. */
   readonly folder: string;
   find(): Found;
+  /** Undefined if no file is at the path. */
+  access(): FileAccess | undefined;
   /** Identifies the contents of the file that was found. */
   hash(): Promise<string>;
   /** The paths of the files that were set aside, and are still there. */
@@ -37,7 +40,7 @@ export interface DatabaseFile {
   /** Writes a copy of `stored` into the launcher's folder, and returns its path. */
   keep(stored: StoredFile): Promise<string>;
   /** Makes the path the launcher's own, and writes `stored` there unless it is empty. */
-  write(stored: StoredFile, cluster: number): Promise<void>;
+  write(stored: StoredFile, cluster: number, access: FileAccess | undefined): Promise<void>;
   /** Rule 16: hands the launcher's own file over to the user. Returns false if it is not complete. */
   leave(position: Position): Promise<boolean>;
 }

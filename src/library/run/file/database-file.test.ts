@@ -1,0 +1,51 @@
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { expect, test } from 'vitest';
+import { sqlite } from '../../sqlite/native.ts';
+import { checkReplacement } from './database-file.ts';
+import { accessOf, giveAccess } from './file-access.ts';
+
+const temporaryFolder = () => fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki #?'));
+
+test.each([
+  ['PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;', 'is a dump'],
+  [gzipSync('x'), 'is an archive'],
+  [`${'\0'.repeat(257)}ustar`, 'is an archive'],
+  ['other bytes', 'is encrypted'],
+  ['', 'is empty'],
+])('a replacement that is no database is named for what it is (%#)', (bytes, text) => {
+  using folder = temporaryFolder();
+  const path = join(folder.path, 'new.db');
+  fs.writeFileSync(path, bytes);
+  expect(() => checkReplacement(path)).toThrow(text);
+});
+
+test('a replacement needs a table, which may be only in its WAL', () => {
+  using folder = temporaryFolder();
+  const path = join(folder.path, 'new.db');
+  const empty = new (sqlite().DatabaseSync)(path);
+  empty.exec('PRAGMA user_version = 1');
+  empty.close();
+  expect(() => checkReplacement(path)).toThrow('has no tables');
+  const db = new (sqlite().DatabaseSync)(path);
+  db.exec('PRAGMA journal_mode = WAL; CREATE TABLE notes (body)');
+  checkReplacement(path);
+  db.close();
+  checkReplacement(path);
+  expect(fs.readdirSync(folder.path)).toEqual(['new.db']);
+});
+
+test.skipIf(process.platform === 'win32').each([0o600, 0o640, 0o666])(
+  'a copy has the recorded mode %i in a folder that everybody may write',
+  mode => {
+    using folder = temporaryFolder();
+    fs.chmodSync(folder.path, 0o777);
+    const path = join(folder.path, 'data.db');
+    fs.writeFileSync(path, '');
+    const access = { ...accessOf(path)!, mode };
+    giveAccess(path, path, access);
+    expect(accessOf(path)).toEqual(access);
+  },
+);

@@ -116,8 +116,8 @@ function checkEndpoints(
 }
 
 function checkKnown(path: string, options: object | undefined, known: readonly string[]): void {
-  for (const name of Object.keys(options ?? {})) {
-    if (known.includes(name)) continue;
+  for (const [name, value] of Object.entries(options ?? {})) {
+    if (value === undefined || known.includes(name)) continue;
     const next = EQUIVALENT_OPTIONS.has(name)
       ? `Use ${EQUIVALENT_OPTIONS.get(name)}`
       : `The valid options are ${known.join(', ')}`;

@@ -111,7 +111,7 @@ export function forgetsUnasked(
 /** @param what The state that would be lost, such as `a map`. */
 export function forgottenStateError(what: string): Error {
   return invalid(
-    `${what} would be lost when the last process stops, because this node has neither a store nor a disk. Set KONTIKI_STORE to a postgres:// URL or a directory that all replicas share (with createNode(): the option \`checkpoint\`). To accept the loss, as in development, set KONTIKI_IN_MEMORY=true. See docs/guide/join.md#in-production`,
+    `${what} would be lost when the last process stops, because this node has neither a store nor a disk. Set KONTIKI_STORE to a postgres:// URL or a directory that all replicas share (with createNode(): the option \`checkpoint\`). Beside running processes without peers, also set KONTIKI_PEERS to the directory that they have logged. To accept the loss, as in development, set KONTIKI_IN_MEMORY=true. See docs/guide/join.md#in-production`,
   );
 }
 

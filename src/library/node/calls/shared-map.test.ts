@@ -91,5 +91,7 @@ test('a write with an unknown option is refused', async () => {
   const map = alone.node(1).map('m');
   await expect(map.set('k', 1, { ttlMs: 5 } as object)).rejects.toThrow('no option ttlMs');
   expect(await alone.run(map.get('k'))).toBeUndefined();
+  await alone.run(map.set('k', 1, { ttlMs: undefined } as object));
+  expect(await alone.run(map.get('k'))).toBe(1);
   await alone.close();
 });

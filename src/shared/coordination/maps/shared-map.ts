@@ -114,7 +114,10 @@ export class SharedMap<T> {
 
   /** With an ignored `ttlMs` or `lock`, the key would never expire, or the write would not be fenced. */
   #writeOptions(options: CallOptions): CallOptions {
-    const unknown = Object.keys(options ?? {}).find(name => !OPTIONS.includes(name));
+    const [unknown] =
+      Object.entries(options ?? {}).find(
+        ([name, value]) => value !== undefined && !OPTIONS.includes(name),
+      ) ?? [];
     if (unknown === undefined) return options;
     throw this.#store.invalid(
       `a write to a map has no option ${unknown}. The valid options are ${OPTIONS.join(', ')}.`,

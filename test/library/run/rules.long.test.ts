@@ -306,6 +306,11 @@ describe('the succession', () => {
       await world.until(() => world.active === machine && world.starts.length === count);
       applicationOf(machine).crash(1);
     }
+    await world.clock.advance(500);
+    const other = world.standbys.find(one => one !== machine)!;
+    expect(launcherOf(other).status.waitsFor).toContain(
+      `It has failed on node ${machine.id}. Deploy a corrected release, or restart`,
+    );
     await world.clock.advance(5000);
     expect([world.active!.release, launcherOf(machine).isReady]).toEqual(['v2', false]);
     expect(world.starts.map(({ release }) => release)).toEqual(['v1', 'v2', 'v2', 'v2']);

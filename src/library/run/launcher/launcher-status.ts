@@ -4,6 +4,7 @@ import type { LocalProblem } from '../../../core/base/member-status.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import type { ApplicationStatus } from '../../../shared/health/report.ts';
+import type { Roster } from '../decisions/roster.ts';
 import { awaitedMembers, firstData, type SuccessionFacts } from '../decisions/succession.ts';
 import type { DatabaseFile } from './site.ts';
 
@@ -26,9 +27,8 @@ function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: Databa
   const { roster, members, hasData, queue } = facts;
   if (members.length === 0) return 'This node has not joined its cluster yet.';
   if (queue[0] !== undefined) return `It is starting or stopping on ${nameOf(queue[0])}.`;
-  const awaited = awaitedMembers(facts).map(nameOf).join(' or ');
-  if (awaited !== '')
-    return `The release ${JSON.stringify(roster.release)} has served last, and may have migrated the database. Start ${awaited}, or restart another node with that release. To go back, deploy the previous code with a new --release.`;
+  const awaited = awaitedMembers(facts);
+  if (awaited.length > 0) return waitForRelease(roster, awaited, nameOf);
   const first = hasData ? null : firstData(roster, members);
   if (first === null || !('nodes' in first)) return 'The nodes wait before their next attempt.';
   const names = first.nodes.map(nameOf).join(', ');
@@ -37,6 +37,14 @@ function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: Databa
   if (first.kind === 'different')
     return `The cluster is new, and ${names} have different files at ${path}. Move all but the right one away.`;
   return `The cluster has no data, but the folder ${folder} of ${names} is from a cluster that had some. Give the nodes their data directories or their backups (--backup). To begin again, move that folder away on each of them, leave at most one file at ${path}, and restart them.`;
+}
+
+function waitForRelease({ release, launchers }: Roster, ids: NodeId[], nameOf: NameOf): string {
+  const names = ids.map(nameOf).join(' or ');
+  const steps = ids.every(id => launchers[id]?.hasFailed)
+    ? `It has failed on ${names}. Deploy a corrected release, or restart ${names} with the previous one. If that node is lost,`
+    : `Start ${names}, or restart another node with that release. To go back,`;
+  return `The release ${JSON.stringify(release)} has served last, and may have migrated the database. ${steps} deploy the previous code with a new --release.`;
 }
 
 export function problemsOf(

@@ -213,14 +213,43 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     );
   });
 
-  test('rule 15: a second node refuses the same path, also through a link', async () => {
+  test('rule 15: a second node waits for the same path, also through a link, until a signal', async () => {
     await using cluster = await lone();
     await cluster.startAll();
     await using other = await lone();
     fs.symlinkSync(cluster.member.file, other.member.file);
-    expect(await other.member.start().exited).toBe(64);
-    expect(other.member.log).toContain(`another node uses ${cluster.member.file}`);
+    // The port is taken too, as by an earlier launcher outside a container.
+    other.member.start({ port: cluster.member.port });
+    await other.member.logs(`another launcher uses ${cluster.member.file}`);
+    expect(other.member.log).toContain('Stop it');
+    expect([await other.member.stop(), other.starts]).toEqual([0, []]);
+    expect(await cluster.member.call('add', 'a')).toBe(1);
   });
+
+  test.for([
+    ['its own port', 'SIGTERM'],
+    ['its own port', 'SIGKILL'],
+    ['the same port', 'SIGTERM'],
+  ] as const)(
+    'rule 15: an overlapping deploy with %s takes over after %s',
+    async ([port, signal]) => {
+      await using cluster = await lone();
+      await cluster.startAll();
+      const old = cluster.member;
+      await using other = await lone();
+      const isShared = port === 'the same port';
+      const volume = { file: old.file, dataDir: old.dataDir, env: { DB: old.file } };
+      const next = other.member.start({ ...volume, ...(isShared && { port: old.port }) });
+      await next.logs('another launcher uses');
+      if (!isShared)
+        expect([await next.probe('ready'), await next.probe('live')]).toEqual([503, 200]);
+      const held = isShared ? null : next.call('get', 'a');
+      await old.call('add', 'a');
+      await old.stop(signal);
+      await next.logs('serves on this node');
+      expect([await (held ?? old.call('get', 'a')), keptBy(old, 'found')]).toEqual([1, []]);
+    },
+  );
 
   test('rule 9: the answer of an application that overwrites its file does not pass', async () => {
     await using cluster = await lone();

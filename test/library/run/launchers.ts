@@ -23,6 +23,8 @@ export interface Start {
   readonly cwd?: string;
   readonly file?: string;
   readonly ready?: string;
+  readonly port?: number;
+  readonly dataDir?: string;
 }
 
 export async function until<T>(
@@ -99,9 +101,9 @@ export class Member {
       '--ready',
       ready,
       '--data-dir',
-      this.dataDir,
+      start.dataDir ?? this.dataDir,
       '--port',
-      `${this.port}`,
+      `${start.port ?? this.port}`,
     ];
     const node = ['--import', join(import.meta.dirname, 'partition.mjs'), start.cli ?? CLI];
     const child = spawn(process.execPath, [...node, 'run', ...own, ...flags, '--', ...command], {

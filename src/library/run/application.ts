@@ -9,10 +9,12 @@ import { headerAt } from './file/file-pages.ts';
 import { usesFile } from './file/file-use.ts';
 import { notSqliteError } from './file/not-sqlite.ts';
 import { databasesOf, type OtherState } from './file/other-state.ts';
-import type { Application, Changes, Exit, StoredFile } from './launcher/site.ts';
+import type { OpenRequest } from './launcher/open-requests.ts';
+import type { Application, Changes, Exit, StoredFile, Unready } from './launcher/site.ts';
 import { ProcessGroup } from './process/process-group.ts';
 import { listeningPortsOf } from './process/process-list.ts';
 import { type Answer, ask, freePort, LOOPBACK, type ReadyRequest } from './process/ready-check.ts';
+import { UploadWatch } from './process/upload-watch.ts';
 import { limitWal } from './wal/wal-limits.ts';
 import { WalReader } from './wal/wal-reader.ts';
 
@@ -37,19 +39,21 @@ const OTHER_STATE_MS = 30_000;
 
 export class LocalApplication implements Application {
   host: string = LOOPBACK[0];
+  hasListened = false;
   readonly port: number;
   readonly exited: Promise<Exit>;
   readonly #parts: ApplicationParts;
   readonly #group: ProcessGroup;
+  readonly #uploads: UploadWatch;
   readonly #timers: NodeJS.Timeout[];
   #reader: WalReader | null = null;
-  #hasAnswered = false;
   #otherPorts = { ports: [] as number[], at: performance.now() };
 
   private constructor(parts: ApplicationParts, port: number) {
     const { command, env, file, log } = parts;
     this.#parts = parts;
     this.port = port;
+    this.#uploads = new UploadWatch(port);
     const variables = { ...env, PORT: String(port), HOST: LOOPBACK[0] };
     this.#group = new ProcessGroup(command, variables, file.recordPath);
     this.exited = this.#group.exited;
@@ -67,12 +71,13 @@ export class LocalApplication implements Application {
     return this.#group.suspendedMs;
   }
 
-  async probe(): Promise<string | null> {
-    for (const host of this.#hasAnswered ? [this.host] : LOOPBACK) {
+  async probe(): Promise<Unready | null> {
+    for (const host of this.hasListened ? [this.host] : LOOPBACK) {
       const answer = await ask(host, this.port, this.#parts.ready);
       if (answer === 'refused') continue;
-      [this.host, this.#hasAnswered] = [host, true];
-      return problemOf(answer, this.#parts.ready.path);
+      [this.host, this.hasListened] = [host, true];
+      const text = problemOf(answer, this.#parts.ready.path);
+      return text === null ? null : { status: typeof answer === 'number' ? answer : null, text };
     }
     if (performance.now() - this.#otherPorts.at > INSPECT_MS) {
       const ports = listeningPortsOf(this.#group.processes);
@@ -80,7 +85,12 @@ export class LocalApplication implements Application {
     }
     const ports = this.#otherPorts.ports.filter(port => port !== this.port);
     const seen = ports.length === 0 ? '' : `, but it listens on ${ports.join(' and ')}`;
-    return `nothing listens on port ${this.port} of loopback${seen}. The application must listen on $PORT. If it takes a flag or another variable, pass $PORT on with sh -c`;
+    const text = `nothing listens on port ${this.port} of loopback${seen}. The application must listen on $PORT. If it takes a flag or another variable, pass $PORT on with sh -c`;
+    return { status: null, text };
+  }
+
+  hasReadMore(requests: Iterable<OpenRequest>): boolean {
+    return this.#uploads.hasReadMore(requests);
   }
 
   async attach(stored: StoredFile, signal: AbortSignal): Promise<Changes> {

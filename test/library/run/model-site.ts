@@ -10,6 +10,7 @@ import type {
   Exit,
   Site,
   StoredFile,
+  Unready,
 } from '../../../src/library/run/launcher/site.ts';
 import type { Part } from '../../../src/library/run/state/page-writer.ts';
 import type { Page } from '../../../src/library/sqlite/import-export/page-tables.ts';
@@ -167,6 +168,11 @@ export class ModelApplication implements Application {
   suspendedMs = 0;
   isRunning = true;
   isHung = false;
+  hasListened = false;
+  isReadingUpload = false;
+  /** Set to make it give this status, whether it is ready or not. */
+  status: number | null = null;
+  probes = 0;
   /** Set to make the launcher's next look at the file fail. */
   isOverwritten = false;
   /** The number of writes that it makes while it shuts down. */
@@ -206,8 +212,15 @@ export class ModelApplication implements Application {
     this.#exit({ code, text: `has exited with code ${code}` });
   }
 
-  async probe(): Promise<string | null> {
-    return this.isRunning && this.#isReady && !this.isHung ? null : 'no answer';
+  async probe(): Promise<Unready | null> {
+    this.probes++;
+    const status = this.status ?? (this.isRunning && this.#isReady && !this.isHung ? 200 : null);
+    this.hasListened ||= status !== null;
+    return status === 200 ? null : { status, text: `${status ?? 'no answer'}` };
+  }
+
+  hasReadMore(): boolean {
+    return this.isReadingUpload;
   }
 
   async attach(stored: StoredFile): Promise<Changes> {

@@ -3,13 +3,15 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import * as http from 'node:http';
-import { connect, createServer, type Socket } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Gate } from '../../../src/library/run/launcher/gate.ts';
 import { OpenRequests } from '../../../src/library/run/launcher/open-requests.ts';
 import type { Route } from '../../../src/library/run/launcher/route.ts';
+import { HAS_PROCESS_LIST } from '../../../src/library/run/process/process-list.ts';
+import { UploadWatch } from '../../../src/library/run/process/upload-watch.ts';
 import { FORWARDED } from '../../../src/library/run/proxy/headers.ts';
 import { type HoldLimits, ProxyServer } from '../../../src/library/run/proxy/proxy.ts';
 import { freePorts } from '../../support/process-ports.ts';
@@ -345,6 +347,30 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
 });
 
 describe('the proxy', () => {
+  test.runIf(HAS_PROCESS_LIST)(
+    'rule 9: an upload counts only while the application reads it',
+    async () => {
+      const { local, active } = await setUp();
+      const application = createServer({ pauseOnConnect: true });
+      onTestFinished(() => void application.close());
+      await once(application.listen(0), 'listening');
+      local.port = (application.address() as AddressInfo).port;
+      const watch = new UploadWatch(local.port);
+      const hasReadMore = () => watch.hasReadMore(local.requests.all);
+      const client = raw(active.port, 'PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9999\r\n\r\na');
+      const [socket] = (await once(application, 'connection')) as [Socket];
+      onTestFinished(() => void socket.destroy());
+      expect(hasReadMore()).toBe(false);
+      // The system's buffers take these bytes.
+      client.socket.write('more');
+      await pause(QUIET_MS);
+      expect(hasReadMore()).toBe(false);
+      socket.resume();
+      await expect.poll(hasReadMore).toBe(true);
+      await expect.poll(hasReadMore).toBe(false);
+    },
+  );
+
   test('reuses a connection to the application only for a moment', async () => {
     const { seen, active } = await setUp();
     await send(active.port);

@@ -132,17 +132,47 @@ describe('an epoch', () => {
     expect(world.storedAt(world.standbys[0]!)[0]).toBe(2);
   });
 
-  test('rule 9: it ends after 30 s without a ready answer, in which the application was not suspended', async () => {
+  test('rule 9: it ends after 30 s of failed probes, in which the application was not suspended', async () => {
     await using world = await serving();
     const application = applicationOf(world.active!);
     application.isHung = true;
     application.suspendedMs = 0;
     await world.clock.advance(20_000);
     application.suspendedMs = 15_000;
-    await world.clock.advance(20_000);
+    await world.clock.advance(34_000);
     expect(application.isRunning).toBe(true);
     await world.until(() => !application.isRunning, 8000);
     expect(await counterOf(world)).toBe(1);
+  });
+
+  test.each([
+    ['an answer below 500', { status: 429 }, { status: 500 }],
+    [
+      'an upload that it reads',
+      { isHung: true, isReadingUpload: true },
+      { isReadingUpload: false },
+    ],
+  ])('rule 9: %s shows that the application is alive', async (_, alive, dead) => {
+    await using world = await serving(1);
+    const application = Object.assign(applicationOf(world.active!), alive, { probes: 0 });
+    await world.clock.advance(90_000);
+    expect([application.isRunning, application.probes]).toEqual([true, 9]);
+    Object.assign(application, dead);
+    await world.clock.advance(25_000);
+    expect(application.isRunning).toBe(true);
+    await world.until(() => !application.isRunning, 20_000);
+  });
+
+  test('rule 3: only 2xx ends a start, and an application that answers is asked ever less often', async () => {
+    await using world = await started(1);
+    await world.until(() => world.starts.length > 0, 10_000);
+    const application = Object.assign(applicationOf(world.machines[0]!), { status: 404 });
+    await world.clock.advance(START_MS - 1000);
+    expect(launcherOf(world.machines[0]!).route).toBeNull();
+    expect(application.probes).toBeLessThan(30);
+    Object.assign(application, { status: null });
+    await world.until(() => launcherOf(world.machines[0]!).route !== null, 2000);
+    expect(world.starts).toHaveLength(1);
   });
 
   test('rule 9: the gate of a lost election never opens again', async () => {

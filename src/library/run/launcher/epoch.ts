@@ -1,7 +1,7 @@
 // One run of the application on this node, from the claim of the file to the replication of its last pages.
 
 import { onAbort } from '../../../core/base/abort.ts';
-import { type Clock, every, pause, waitAtMost } from '../../../core/base/clock.ts';
+import { type Clock, every, waitAtMost } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
@@ -60,7 +60,11 @@ export interface Outcome {
 const FILE_ACCESS_FORMAT = 13;
 const POLL_MS = 50;
 const PROGRESS_MS = 10_000;
-const PROBE_EVERY_MS = 2000;
+/** The probes count against an application's rate limit, which is often 100 requests in 15 minutes. */
+const PROBE_EVERY_MS = 10_000;
+/** Once a starting application listens, each pause is this share of the time since then. */
+const START_PAUSE_SHARE = 1 / 4;
+const INSPECT_MS = 2000;
 const UNREADY_MS_MAX = 30_000;
 /** After the switch to WAL, the application has this long to answer again. */
 const RECHECK_MS = 10_000;
@@ -172,13 +176,20 @@ export class Epoch {
   async #untilReady(application: Application, limitMs: number, limit: string): Promise<void> {
     const { clock, log } = this.#parts;
     const from = clock.now();
-    for (let logAt = from + PROGRESS_MS; ; await pause(clock, POLL_MS)) {
+    for (let [logAt, deafAt] = [from + PROGRESS_MS, from]; ;) {
       const problem = await this.#unlessEnded(application.probe());
       if (problem === null) return;
-      if (clock.now() - from >= limitMs) throw new Error(`${limit}: ${problem}`);
-      if (clock.now() < logAt) continue;
-      logAt = clock.now() + PROGRESS_MS;
-      log('warn', `the application is not ready after ${secondsSince(clock, from)}: ${problem}`);
+      const now = clock.now();
+      if (now - from >= limitMs) throw new Error(`${limit}: ${problem.text}`);
+      if (now >= logAt) {
+        logAt = now + PROGRESS_MS;
+        const after = secondsSince(clock, from);
+        log('warn', `the application is not ready after ${after}: ${problem.text}`);
+      }
+      if (!application.hasListened) deafAt = now;
+      const grownMs = Math.max(POLL_MS, START_PAUSE_SHARE * (now - deafAt));
+      const pauseMs = Math.min(grownMs, PROBE_EVERY_MS, from + limitMs - now);
+      await this.#pause(pauseMs);
     }
   }
 
@@ -187,24 +198,34 @@ export class Epoch {
     const timer = every(this.#parts.clock, POLL_MS, () => route.gate.pass()?.catch(() => {}));
     onAbort(this.#ended.signal, () => timer.cancel());
     this.#setRoute(route);
-    this.#watch(this.#application!).catch(error => this.#ended.abort(error));
+    this.#watch(this.#application!, route).catch(error => this.#ended.abort(error));
     await this.#unlessEnded(new Promise<void>(stop => onAbort(this.#stopping.signal, stop)));
     await this.#finish(route);
   }
 
   /** Rule 9: ends the epoch if the application hangs. */
-  async #watch(application: Application): Promise<void> {
+  async #watch(application: Application, { requests }: LocalRoute): Promise<void> {
     const { clock } = this.#parts;
     const runningMs = () => clock.now() - application.suspendedMs;
-    for (let readyAt = runningMs(); ;) {
-      await pause(clock, PROBE_EVERY_MS);
+    // Null unless a probe is open or has failed.
+    let doubtedSince: number | null = null;
+    const timer = every(clock, INSPECT_MS, () => {
       if (this.route === null) return;
       this.#recordAccess().catch(() => {});
+      if (doubtedSince !== null && application.hasReadMore(requests.all))
+        doubtedSince = runningMs();
+    });
+    onAbort(this.#ended.signal, () => timer.cancel());
+    for (;;) {
+      await this.#pause(PROBE_EVERY_MS);
+      if (this.route === null) return;
+      doubtedSince ??= runningMs();
       const problem = await application.probe();
-      if (problem === null) readyAt = runningMs();
-      else if (this.route !== null && runningMs() - readyAt >= UNREADY_MS_MAX)
+      if (problem === null || (problem.status !== null && problem.status < 500))
+        doubtedSince = null;
+      else if (this.route !== null && runningMs() - doubtedSince >= UNREADY_MS_MAX)
         throw new Error(
-          `the application has not been ready for ${UNREADY_MS_MAX / 1000} s: ${problem}`,
+          `the application has not been ready for ${UNREADY_MS_MAX / 1000} s: ${problem.text}`,
         );
     }
   }
@@ -255,6 +276,13 @@ export class Epoch {
         await state.beforeRetry(error);
       }
     }
+  }
+
+  /** Rejects when the epoch ends, and leaves no timer running. */
+  async #pause(ms: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = this.#parts.clock.after(ms, resolve);
+    await this.#unlessEnded(promise).finally(() => timer.cancel());
   }
 
   #unlessEnded<T>(work: Promise<T>): Promise<T> {

@@ -3,6 +3,8 @@
 export interface OpenRequest {
   /** True for an event stream or a WebSocket, which would never finish. */
   readonly isEndless: boolean;
+  /** For a request with a body: the launcher's port of its connection, and the bytes that the system has taken there. */
+  readonly upload?: { readonly port: number; readonly sentBytes: number } | undefined;
   /** Ends it with an error. */
   cut(): void;
 }

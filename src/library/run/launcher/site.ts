@@ -5,6 +5,7 @@ import type { FileSize } from '../../sqlite/import-export/page-tables.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
 import type { Batch } from '../state/page-writer.ts';
+import type { OpenRequest } from './open-requests.ts';
 
 /** The file as the cluster has it. */
 export interface StoredFile extends FileSize {
@@ -52,6 +53,13 @@ export interface Exit {
   readonly text: string;
 }
 
+export interface Unready {
+  /** Null if there was no answer. */
+  readonly status: number | null;
+  /** What is wrong, and what may help. */
+  readonly text: string;
+}
+
 export interface Application {
   /** The address at which it has answered. */
   readonly host: string;
@@ -60,8 +68,12 @@ export interface Application {
   readonly exited: Promise<Exit>;
   /** The total time for which the launcher has suspended it. */
   readonly suspendedMs: number;
-  /** Resolves to null if the ready path answers 2xx, and otherwise to what is wrong and what may help. */
-  probe(): Promise<string | null>;
+  /** Whether a probe has reached it. */
+  readonly hasListened: boolean;
+  /** Resolves to null if the ready path answers 2xx. */
+  probe(): Promise<Unready | null>;
+  /** Whether it has read more of one of these requests' bodies since the previous call. */
+  hasReadMore(requests: Iterable<OpenRequest>): boolean;
   /** Rules 4 and 5: begins to follow the file. Rejects with the reason if that would not be safe. */
   attach(stored: StoredFile, signal: AbortSignal): Promise<Changes>;
   /** Rule 11: signals all its processes, and kills those that are left after `graceMs`. */

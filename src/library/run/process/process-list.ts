@@ -36,13 +36,39 @@ export function userOf(path: string): number | undefined {
 
 export function listeningPortsOf(pids: readonly number[]): number[] {
   const opened = openedBy(pids);
+  return tcpSockets()
+    .filter(({ isListening, name }) => isListening && opened.includes(name))
+    .map(({ port }) => port);
+}
+
+interface TcpSocket {
+  /** As in openedBy(). */
+  readonly name: string;
+  readonly isListening: boolean;
+  readonly port: number;
+  readonly peerPort: number;
+  readonly unsentBytes: number;
+  readonly unreadBytes: number;
+}
+
+/** Those of all processes in this network namespace. */
+export function tcpSockets(): TcpSocket[] {
   const lines = ['tcp', 'tcp6'].flatMap(name =>
-    orElse('', () => fs.readFileSync(`/proc/net/${name}`, 'latin1')).split('\n'),
+    orElse('', () => fs.readFileSync(`/proc/net/${name}`, 'latin1'))
+      .split('\n')
+      .slice(1, -1),
   );
-  return lines.flatMap(line => {
-    const [, address = '', , state, , , , , , inode] = line.trim().split(/\s+/);
-    if (state !== '0A' || !opened.includes(`socket:[${inode}]`)) return [];
-    return Number.parseInt(address.split(':')[1]!, 16);
+  const hexAt = (pair: string, i: number) => Number.parseInt(pair.split(':')[i]!, 16);
+  return lines.map(line => {
+    const [, own = '', peer = '', state, queues = '', , , , , inode] = line.trim().split(/\s+/);
+    return {
+      name: `socket:[${inode}]`,
+      isListening: state === '0A',
+      port: hexAt(own, 1),
+      peerPort: hexAt(peer, 1),
+      unsentBytes: hexAt(queues, 0),
+      unreadBytes: hexAt(queues, 1),
+    };
   });
 }
 

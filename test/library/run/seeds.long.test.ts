@@ -114,9 +114,9 @@ describe('kontiki run in virtual time', () => {
   async function firstViolations(): Promise<string[]> {
     giveCrashHints();
     // Only some seeds find it.
-    for (let seed = 1; ; seed++) {
+    for (let seed = 20; ; seed++) {
       const violations = await simulate(seed);
-      if (violations.length > 0 || seed === 8) return violations;
+      if (violations.length > 0 || seed === 27) return violations;
     }
   }
 

@@ -20,10 +20,11 @@ export interface Recorded {
 }
 
 const FORMAT = 1;
-/** A restart may come before the previous process has ended. */
-const LOCK_WAIT_MS = 2000;
 /** The application may outlive the last heartbeat by this much, so each heartbeat dates the record ahead. */
 const AHEAD_MS = 5000;
+
+/** Another launcher holds the lock. */
+export class PathInUse extends Error {}
 
 export class PathRecord {
   readonly path: string;
@@ -31,22 +32,24 @@ export class PathRecord {
   readonly #lock: NativeDatabase;
   #recorded: Recorded;
 
-  /** Rule 15: throws if another node uses the path. */
+  /** Rule 15: throws PathInUse if another launcher uses the path. */
   constructor(file: string, folder: string) {
     this.#folder = folder;
     this.path = join(folder, 'record.json');
+    let lock: NativeDatabase | undefined;
     try {
       fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
-      this.#lock = new (sqlite().DatabaseSync)(join(folder, 'lock'), { timeout: LOCK_WAIT_MS });
+      lock = new (sqlite().DatabaseSync)(join(folder, 'lock'));
       // The system releases SQLite's lock when the process dies.
-      this.#lock.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
+      lock.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
     } catch (error) {
+      lock?.close();
+      if (isBusy(error)) throw new PathInUse(`another launcher uses ${file}`);
       throw invalid(
-        isBusy(error)
-          ? `another node uses ${file}. Give each node of a machine its own --file, and tell its application that path.`
-          : `the launcher can't use the folder ${folder} (${messageOf(error)}). Keep the database in a writable folder, such as a volume.`,
+        `the launcher can't use the folder ${folder} (${messageOf(error)}). Keep the database in a writable folder, such as a volume.`,
       );
     }
+    this.#lock = lock;
     this.#recorded = this.#read();
   }
 

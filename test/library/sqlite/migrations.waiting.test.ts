@@ -25,6 +25,18 @@ const NOTE = { type: 'note', id: 'a', text: 'hello' } as const;
 const SOON = { timeoutMs: 1000 };
 const notes = ({ db }: { db: Database }) => db.prepare('SELECT note FROM accounts').all();
 
+/** The error of a call that waits for a migration. An election after a restart can use up an attempt's time. */
+function refusalOf(call: () => Promise<unknown>) {
+  const attempt = async () => {
+    const error = await call().then(
+      () => new Error('the call has succeeded'),
+      error => error,
+    );
+    return ['TIMEOUT', 'NO_LEADER'].includes(error.code) ? null : error;
+  };
+  return until('the cluster has a leader', attempt, 60_000);
+}
+
 /** A second version whose old command uses the new column. */
 const careless = (checksSchema = false) =>
   sqliteMachine({
@@ -101,10 +113,10 @@ describe('migrations', { timeout: 180_000 }, () => {
     const first = await cluster.restart(1);
     await cluster.restart(2);
     const early = { code: 'VERSION_AHEAD', outcome: 'not-applied' };
-    const refusal = await first.propose(NOTE, SOON).catch(error => error);
+    const refusal = await refusalOf(() => first.propose(NOTE, SOON));
     expect(refusal).toMatchObject(early);
     expect(refusal.message).toMatch(/node (2, )?3 has not started with the same migrations/);
-    await expect(first.read(notes, SOON)).rejects.toMatchObject(early);
+    expect(await refusalOf(() => first.read(notes, SOON))).toMatchObject(early);
     expect(await first.propose(TRANSFER)).toBe(98);
     expect(await first.read(({ schemaVersion }) => schemaVersion)).toBe(1);
     const waiting = Promise.all([first.propose(NOTE), first.read(notes)]);
@@ -160,7 +172,7 @@ describe('migrations', { timeout: 180_000 }, () => {
     const commands = { ...COMMANDS, note: () => 7 };
     cluster.machine = () => sqliteMachine({ migrations: [FIRST], commands });
     for (const id of [1, 2]) await cluster.restart(id);
-    await expect(cluster.node(1).propose(NOTE, SOON)).rejects.toThrow(/VERSION_AHEAD/);
+    expect((await refusalOf(() => cluster.node(1).propose(NOTE, SOON))).code).toBe('VERSION_AHEAD');
     await cluster.restart(3);
     expect(await cluster.node(1).propose(NOTE)).toBe(7);
   });
@@ -177,7 +189,8 @@ describe('migrations', { timeout: 180_000 }, () => {
         .problems.find(({ name }) => name === 'MIGRATION_PENDING'),
     );
     expect(problem.detail).toMatch(/migration 2 fails: UNIQUE constraint failed/);
-    await expect(cluster.node(2).propose(NOTE, SOON)).rejects.toThrow(/migration 2 fails/);
+    const refusal = await refusalOf(() => cluster.node(2).propose(NOTE, SOON));
+    expect(refusal.message).toMatch(/migration 2 fails/);
     expect(await cluster.node(2).propose(TRANSFER)).toBe(98);
     cluster.machine = bankWithNotes;
     cluster.log.length = 0;

@@ -53,7 +53,7 @@ export type ErrorCode =
   | 'REMOVED'
   /** The disk is full, and the node has stopped. Make room and start it again. */
   | 'STORAGE_FULL'
-  /** A read, write or sync failed, and the node has stopped. Check the disk and start it again. */
+  /** A read, write or sync failed, and the node has stopped. Check the disk and start it again. A node also stops if its log or database is deleted, moved or replaced while it runs. */
   | 'STORAGE_FAILED'
   /**
    * Stored data is damaged; the text names the file. If that is the node's own and a majority is healthy, treat the node

@@ -51,7 +51,8 @@ export interface DiskFile {
   sync(): Promise<void>;
   /**
    * Writes all bytes durably, then calls `done`. Only one call may be in flight, and the bytes must not change
-   * meanwhile. This is the log's hot path, so it takes a callback instead of returning a promise.
+   * meanwhile. On a real disk it fails if the file has left its path. This is the log's hot path,
+   * so it takes a callback instead of returning a promise.
    */
   writeAndSync(offset: number, bytes: Uint8Array, done: Done): void;
   /**

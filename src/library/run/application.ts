@@ -2,7 +2,9 @@
 
 import * as fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
+import { waitAtMost } from '../../core/base/clock.ts';
 import type { Log } from '../../core/base/log.ts';
+import { systemClock } from '../../core/base/system-clock.ts';
 import { isBusy } from './file/busy.ts';
 import type { LocalFile } from './file/database-file.ts';
 import { headerAt } from './file/file-pages.ts';
@@ -33,6 +35,7 @@ interface ApplicationParts extends CommandSettings {
 const BUSY_RETRY_MS = 20;
 const BUSY_MS_MAX = 10_000;
 const HEARTBEAT_MS = 1000;
+const RESTORE_MS = 3000;
 /** The processes are inspected at most this often, because that reads many files. */
 const INSPECT_MS = 2000;
 const OTHER_STATE_MS = 30_000;
@@ -116,6 +119,8 @@ export class LocalApplication implements Application {
   }
 
   async close(): Promise<void> {
+    // The application may be restoring the folder, and a kill would leave half of it.
+    if (this.#parts.file.isLost) await waitAtMost(systemClock, RESTORE_MS, this.exited);
     await this.#group.kill();
     await this.#reader?.close();
     for (const timer of this.#timers) clearInterval(timer);

@@ -98,6 +98,35 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(query(keptBy(member, 'found')[0]!, COUNTER)).toBe(41);
   });
 
+  test("a launcher stops when its folder or its node's is replaced, and keeps a file that is ahead of the node", async () => {
+    await using cluster = await lone();
+    const { member } = cluster;
+    const copy = join(cluster.folder, 'copy');
+    const replace = (path: string, by: string) => {
+      fs.rmSync(path, { recursive: true });
+      fs.renameSync(by, path);
+    };
+    await cluster.startAll();
+    await member.call('add', 'a');
+    await member.stop();
+    fs.cpSync(member.dataDir, copy, { recursive: true });
+    await cluster.startAll();
+    await member.call('add', 'a');
+    execFileSync('cp', ['-a', `${member.file}.kontiki`, `${copy}.kontiki`]);
+    replace(`${member.file}.kontiki`, `${copy}.kontiki`);
+    expect(await member.exited).toBe(1);
+    expect(member.log).toContain('lock was deleted, moved or replaced while in use');
+
+    await cluster.startAll();
+    expect(await member.call('add', 'a')).toBe(3);
+    replace(member.dataDir, copy);
+    await expect(member.call('add', 'b')).rejects.toThrow();
+    expect(await member.exited).toBe(1);
+    expect(member.log).toContain('was deleted, moved or replaced while in use');
+    await cluster.startAll();
+    expect(keptBy(member, 'found').map(path => query(path, COUNTER))).toContain(3);
+  });
+
   test('the file keeps its mode on every node, also after a chmod', async () => {
     await using cluster = await Launchers.create(3);
     for (const { folder } of cluster.members) fs.chmodSync(folder, 0o777);

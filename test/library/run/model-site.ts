@@ -38,6 +38,7 @@ export class Disk {
   file: { image: Image; isOwn: boolean } | null = null;
   isBlocked = false;
   record: { cluster: number; leftAt: Position | null } = { cluster: 0, leftAt: null };
+  reached = 0;
   readonly moved = new Map<string, Image>();
 
   /** Returns false if the path is taken. */
@@ -97,8 +98,9 @@ export class ModelSite implements Site, DatabaseFile {
   }
 
   find(): Found {
-    const { file, record } = this.disk;
-    return { kind: file === null ? 'none' : file.isOwn ? 'own' : 'foreign', ...record };
+    const { file, record, reached } = this.disk;
+    const kind = file === null ? 'none' : file.isOwn ? 'own' : 'foreign';
+    return { kind, ...record, reached: kind === 'own' ? reached : 0 };
   }
 
   access(): undefined {}
@@ -148,6 +150,10 @@ export class ModelSite implements Site, DatabaseFile {
     this.#checkIsFree();
     const file = image.length === 0 ? null : { image, isOwn: true };
     Object.assign(this.disk, { file, isBlocked: false, record: { cluster, leftAt: null } });
+  }
+
+  reached(batch: number): void {
+    if (!this.isDead) this.#disk.reached = batch;
   }
 
   async leave(leftAt: Position): Promise<boolean> {

@@ -4,8 +4,10 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   closeSync,
+  cpSync,
   openSync,
   readdirSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -38,6 +40,20 @@ const snapshotsOf = (cluster: FileCluster, id: number) =>
   readdirSync(join(cluster.directory(id), 'snapshots'));
 
 describe('SQLite on disk', { timeout: 180_000 }, () => {
+  test.each(['log', 'db'])('a node stops once its folder %s is replaced by a copy', async name => {
+    const cluster = new FileCluster({}, [1]);
+    const [node] = await cluster.startAll();
+    await cluster.fill(0);
+    const path = join(cluster.directory(1), name);
+    renameSync(path, `${path}.old`);
+    cpSync(`${path}.old`, path, { recursive: true });
+    const write = node!.propose(TRANSFER);
+    // The database commits later, and the log still has the write.
+    if (name === 'log') await expect(write).rejects.toThrow('STORAGE_FAILED');
+    else await write.catch(() => {});
+    await expect(node!.closed).rejects.toThrow('was deleted, moved or replaced while in use');
+  });
+
   test('a restart keeps rows, keys, maps, locks and schedules, without a snapshot file', async () => {
     const cluster = new FileCluster(OFTEN, [1]);
     let [node] = await cluster.startAll();

@@ -5,6 +5,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { getSystemErrorName, promisify } from 'node:util';
+import { DisplacedFile } from '../../base/displaced-file.ts';
 import { hasDurableWrites } from '../../base/platform.ts';
 import { syncDirectory } from '../../base/system-directory.ts';
 import { ACCESS_DENIED } from '../../base/system-permissions.ts';
@@ -21,6 +22,7 @@ import { LOG_DIR } from '../log/segment.ts';
 import { diskFull, StorageError } from '../log-store.ts';
 import { DirectFile, pageAligned } from './direct-io.ts';
 import { lockFiles } from './lock.ts';
+import { WriteGuard } from './write-guard.ts';
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
@@ -146,6 +148,8 @@ class NodeFile implements DiskFile {
   #syncedFd: number | null = null;
   /** The same file opened with O_DIRECT, if allocate() has found that this works. */
   #direct: DirectFile | null = null;
+  /** Made by writeAndSync(), and dropped by any other change of the contents. */
+  #writeGuard: WriteGuard | null = null;
   #closed = false;
 
   constructor(name: string, fd: number) {
@@ -167,6 +171,7 @@ class NodeFile implements DiskFile {
   }
 
   write(offset: number, bytes: Uint8Array): Promise<void> {
+    this.#writeGuard = null;
     return this.#guard(() => write(this.#name, this.#fd, offset, bytes));
   }
 
@@ -176,6 +181,27 @@ class NodeFile implements DiskFile {
 
   writeAndSync(offset: number, bytes: Uint8Array, done: Done): void {
     if (this.#closed) return void process.nextTick(done, this.#closedError());
+    try {
+      this.#writeGuard ??= new WriteGuard(this.#name, this.#fd);
+      this.#writeGuard.before();
+    } catch (error) {
+      return void process.nextTick(done, storageError(this.#name, error));
+    }
+    this.#writeDurably(offset, bytes, failure =>
+      done(failure ?? this.#checkWritten(offset, bytes)),
+    );
+  }
+
+  #checkWritten(offset: number, bytes: Uint8Array): StorageError | null {
+    try {
+      this.#writeGuard?.after(offset, bytes);
+      return null;
+    } catch (error) {
+      return storageError(this.#name, error);
+    }
+  }
+
+  #writeDurably(offset: number, bytes: Uint8Array, done: Done): void {
     const staged = this.#direct?.staged(offset, bytes);
     if (staged) return this.#writeFully(this.#direct!.fd, offset, staged, done);
     if (this.#syncedFd !== null) return this.#writeFully(this.#syncedFd, offset, bytes, done);
@@ -207,6 +233,7 @@ class NodeFile implements DiskFile {
   }
 
   truncate(size: number): Promise<void> {
+    this.#writeGuard = null;
     return this.#guard(() => ftruncate(this.#fd, size));
   }
 
@@ -306,6 +333,8 @@ async function guard<T>(name: string, run: () => Promise<T>): Promise<T> {
 
 function storageError(name: string, error: unknown): StorageError {
   if (error instanceof StorageError) return error;
+  if (error instanceof DisplacedFile)
+    return new StorageError('IO', error.message, { cause: error });
   const code = codeOf(error);
   const reason = error instanceof Error ? error.message : String(error);
   if (code === 'ENOSPC' || code === 'EDQUOT') return diskFull(name, { cause: error });

@@ -384,7 +384,11 @@ export class LmdbBackend implements Backend {
     this.#writing = changes;
     this.#stopwatch?.start();
     const environment = this.#environment;
-    const finish = () => environment === this.#environment && this.#finishWriting(layer);
+    const finish = () => {
+      if (environment !== this.#environment) return;
+      environment.checkPlace();
+      this.#finishWriting(layer);
+    };
     const isPart = at === null;
     (isPart ? environment.writePart(changes, this.#base) : environment.write(changes, at))
       .then(finish)

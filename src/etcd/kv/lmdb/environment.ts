@@ -152,6 +152,10 @@ export class LmdbEnvironment {
     await this.host.files.syncDirectory(this.path);
   }
 
+  checkPlace(): void {
+    this.#root.checkPlace?.();
+  }
+
   sizes(): BackendSize {
     return this.#root.sizes();
   }

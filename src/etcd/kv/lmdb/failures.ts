@@ -1,5 +1,6 @@
 // The errors of a database that can't be opened or written, each with its DiskProblem.
 
+import { DisplacedFile } from '../../../core/base/displaced-file.ts';
 import type { Host } from '../../../core/base/host.ts';
 import { newerFormat, type Versions } from '../../../core/base/newer-data.ts';
 import { BackendError, type DiskProblem } from '../backend/backend.ts';
@@ -39,6 +40,8 @@ export function newerDatabase(
 
 /** LMDB reports a full disk in several ways, so the disk itself is asked. */
 export function writeFailure({ files }: Host, directory: string, cause: unknown): BackendError {
+  if (cause instanceof DisplacedFile)
+    return new BackendError(cause.message, { cause, diskProblem: 'failed' });
   if (files.volumeOf(directory).freeBytes < FULL_BYTES) {
     const text = `the database in ${directory} could not be written: no space left on the disk`;
     return new BackendError(text, { cause, diskProblem: 'full' });

@@ -51,6 +51,8 @@ export interface Root {
   sync(): Promise<void>;
   /** In the state that beginRead() has last seen, or a newer one. Takes constant time. */
   recordCount(table: WritableTable): number;
+  /** Throws DisplacedFile if the open file is no longer the one at its path. */
+  checkPlace?(): void;
   sizes(): BackendSize;
   close(): Promise<void>;
 }

@@ -14,6 +14,7 @@ import {
   OTHER_CLUSTER_ADVICE,
   REMOVED_ADVICE,
 } from '../../../core/base/advice/stored-data.ts';
+import { DisplacedFile } from '../../../core/base/displaced-file.ts';
 import { causesOf, type ErrorCode, KontikiError } from '../../../core/base/errors.ts';
 import {
   diskProblemOf,
@@ -86,7 +87,9 @@ export function nextSteps(error: KontikiError, phase: Phase): readonly PlainAdvi
     return [{ when: 'majorityIntact', action: 'startOthersFirst' }, SALVAGE];
   if (causes.some(cause => cause instanceof LostLogError)) return REPAIR_OR_SALVAGE;
   // A failing disk reports I/O errors, so a missing file means that something deleted it.
-  const isMissing = causes.some(cause => 'code' in cause && cause.code === 'ENOENT');
+  const isMissing = causes.some(
+    cause => cause instanceof DisplacedFile || ('code' in cause && cause.code === 'ENOENT'),
+  );
   if (error.code === 'STORAGE_FAILED' && isMissing)
     return [{ action: 'findFileRemover' }, ...REPAIR_OR_SALVAGE];
   return NEXT[error.code] ?? [];

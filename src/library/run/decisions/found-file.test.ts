@@ -20,6 +20,17 @@ test("rule 15: only this cluster's own copy is ever deleted, and no file with da
       }
 });
 
+test('rule 15: a file that is ahead of its node is never deleted, and never hidden by an empty database', () => {
+  const crashed: Found = { kind: 'own', cluster: 7, leftAt: null, reached: 6 };
+  const left: Found = { kind: 'own', cluster: 7, leftAt: { cluster: 7, batch: 6 } };
+  const actions = (position: typeof NOW, isAlone: boolean) =>
+    [crashed, left].map(found => fileAction({ found, position, isAlone }));
+  expect(actions(NOW, true)).toEqual(['setAside', 'adopt']);
+  expect(actions(NOW, false)).toEqual(['setAside', 'setAside']);
+  expect(actions(NEW, true)).toEqual(['report', 'offer']);
+  expect(actions({ cluster: 7, batch: 6 }, true)).toEqual(['keepLast', 'keepLast']);
+});
+
 test.each<[string, Found, typeof NOW, boolean, FileAction]>([
   [
     "the user's file in a new cluster",

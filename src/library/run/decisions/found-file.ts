@@ -16,6 +16,8 @@ export interface Found {
   readonly cluster: number;
   /** Set if a cluster of one has left the file at an orderly stop. */
   readonly leftAt: Position | null;
+  /** The last batch that is known to have come from the launcher's own file, or to be in it. */
+  readonly reached?: number;
 }
 
 export interface FileFacts {
@@ -32,16 +34,20 @@ export interface FileFacts {
 export type FileAction = 'block' | 'keepLast' | 'setAside' | 'offer' | 'adopt' | 'report';
 
 export function fileAction({ found, position, isAlone }: FileFacts): FileAction {
-  const { kind, cluster, leftAt } = found;
+  const { kind, cluster, leftAt, reached = 0 } = found;
+  // The node's files were put back from an old copy, so this file may be the only one with the later writes.
+  const isAhead =
+    cluster === position.cluster && Math.max(reached, leftAt?.batch ?? 0) > position.batch;
   if (position.batch === 0) {
     // The copies of an earlier cluster may lack acknowledged writes, and an empty database would hide the loss.
-    if (cluster !== 0 && cluster !== position.cluster && leftAt === null) return 'report';
+    const isEarlier = cluster !== 0 && cluster !== position.cluster;
+    if ((isEarlier || isAhead) && leftAt === null) return 'report';
     if (kind === 'none') return 'block';
     return kind === 'own' && leftAt === null ? 'keepLast' : 'offer';
   }
   if (kind === 'none' || kind === 'empty') return 'block';
   // After a restore, a copy may have newer writes than the cluster.
-  if (kind === 'own') return cluster === position.cluster ? 'keepLast' : 'setAside';
-  const isCurrent = leftAt?.cluster === position.cluster && leftAt.batch === position.batch;
+  if (kind === 'own' && !isAhead) return cluster === position.cluster ? 'keepLast' : 'setAside';
+  const isCurrent = leftAt?.cluster === position.cluster && leftAt.batch >= position.batch;
   return isAlone && isCurrent ? 'adopt' : 'setAside';
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { sqlite } from '../../sqlite/native.ts';
-import { checkReplacement } from './database-file.ts';
+import { checkReplacement, LocalFile } from './database-file.ts';
 import { accessOf, giveAccess } from './file-access.ts';
 
 const temporaryFolder = () => fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki #?'));
@@ -49,3 +49,26 @@ test.skipIf(process.platform === 'win32').each([0o600, 0o640, 0o666])(
     expect(accessOf(path)).toEqual(access);
   },
 );
+
+test('rule 15: the next launcher learns the last batch of the file', async () => {
+  using folder = temporaryFolder();
+  const path = join(folder.path, 'data.db');
+  const first = new LocalFile(path, () => {});
+  await first.write({ pageSize: 0, pageCount: 0, chunk: () => new Uint8Array() }, 7, undefined);
+  fs.writeFileSync(path, 'pages');
+  for (const batch of [100, 12]) first.reached(batch);
+  first.close();
+  const next = new LocalFile(path, () => {});
+  expect(next.find()).toEqual({ kind: 'own', cluster: 7, leftAt: null, reached: 12 });
+  next.close();
+});
+
+test('a launcher whose folder was replaced decides nothing more about the file', () => {
+  using folder = temporaryFolder();
+  const file = new LocalFile(join(folder.path, 'data.db'), () => {});
+  fs.renameSync(file.folder, `${file.folder}.old`);
+  fs.cpSync(`${file.folder}.old`, file.folder, { recursive: true });
+  expect(() => file.find()).toThrow('was deleted, moved or replaced while in use');
+  expect(() => file.block(7)).toThrow('was deleted, moved or replaced while in use');
+  file.close();
+});

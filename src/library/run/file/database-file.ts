@@ -56,9 +56,25 @@ export class LocalFile implements DatabaseFile {
     removeAll(this.#work);
   }
 
+  /** Rejects once the launcher's folder has been deleted or replaced. */
+  get lost(): Promise<never> {
+    return this.#record.lost;
+  }
+
+  get isLost(): boolean {
+    try {
+      this.#record.checkPlace();
+      return false;
+    } catch {
+      return true;
+    }
+  }
+
   find(): Found {
+    this.#record.checkPlace();
     const { cluster, isOwn, left } = this.#record.recorded;
-    const found = (kind: Found['kind']): Found => ({ kind, cluster, leftAt: left ?? null });
+    const recorded = { cluster, leftAt: left ?? null, reached: isOwn ? this.#record.batch : 0 };
+    const found = (kind: Found['kind']): Found => ({ kind, ...recorded });
     const stats = DATA_ENDS.map(end => statOf(this.path + end));
     const [main] = stats;
     if (main?.isDirectory()) return found(fs.readdirSync(this.path).length ? 'foreign' : 'none');
@@ -163,6 +179,10 @@ export class LocalFile implements DatabaseFile {
     fs.utimesSync(this.#work, WRITTEN_AT, WRITTEN_AT);
     fs.renameSync(this.#work, this.path);
     this.writtenAtMs = fs.statSync(this.path).mtimeMs;
+  }
+
+  reached(batch: number): void {
+    this.#record.batch = batch;
   }
 
   /** Touching this file says that no application writes the database any more. */

@@ -4,7 +4,8 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
-import { messageOf } from '../../../core/base/errors.ts';
+import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import { FilePlace } from '../../../core/base/system-file-place.ts';
 import { type NativeDatabase, sqlite } from '../../sqlite/native.ts';
 import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import type { Position } from '../decisions/found-file.ts';
@@ -22,6 +23,8 @@ export interface Recorded {
 const FORMAT = 1;
 /** The application may outlive the last heartbeat by this much, so each heartbeat dates the record ahead. */
 const AHEAD_MS = 5000;
+const CHECK_MS = 1000;
+const BATCH_DIGITS = 16;
 
 /** Another launcher holds the lock. */
 export class PathInUse extends Error {}
@@ -30,6 +33,12 @@ export class PathRecord {
   readonly path: string;
   readonly #folder: string;
   readonly #lock: NativeDatabase;
+  readonly #place: FilePlace;
+  readonly #batchFile: number;
+  readonly #lost = Promise.withResolvers<never>();
+  /** Rejects once checkPlace() has failed. */
+  readonly lost = this.#lost.promise;
+  readonly #timer: NodeJS.Timeout;
   #recorded: Recorded;
 
   /** Rule 15: throws PathInUse if another launcher uses the path. */
@@ -42,6 +51,9 @@ export class PathRecord {
       lock = new (sqlite().DatabaseSync)(join(folder, 'lock'));
       // The system releases SQLite's lock when the process dies.
       lock.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
+      this.#place = new FilePlace(join(folder, 'lock'));
+      const { O_RDWR, O_CREAT } = fs.constants;
+      this.#batchFile = fs.openSync(join(folder, 'batch'), O_RDWR | O_CREAT, 0o600);
     } catch (error) {
       lock?.close();
       if (isBusy(error)) throw new PathInUse(`another launcher uses ${file}`);
@@ -51,6 +63,34 @@ export class PathRecord {
     }
     this.#lock = lock;
     this.#recorded = this.#read();
+    this.lost.catch(() => {});
+    this.#timer = setInterval(() => {
+      Promise.try(() => this.checkPlace()).catch(this.#lost.reject);
+    }, CHECK_MS).unref();
+  }
+
+  /** Throws if the folder was deleted or replaced. Its records are then of another time, and its lock keeps nobody away. */
+  checkPlace(): void {
+    try {
+      this.#place.check();
+    } catch (cause) {
+      throw new KontikiError('STORAGE_FAILED', 'unknown', `${messageOf(cause)}.`, { cause });
+    }
+  }
+
+  /** The last batch of the launcher's own file. It is written without a sync, so a power loss may leave an earlier one. */
+  get batch(): number {
+    const digits = Buffer.alloc(BATCH_DIGITS);
+    fs.readSync(this.#batchFile, digits, 0, BATCH_DIGITS, 0);
+    return Number(digits.toString('latin1')) || 0;
+  }
+
+  set batch(batch: number) {
+    try {
+      fs.writeSync(this.#batchFile, String(batch).padStart(BATCH_DIGITS, '0'), 0);
+    } catch {
+      // The batch is replicated, so a full disk is no reason to fail it.
+    }
   }
 
   get recorded(): Recorded {
@@ -62,6 +102,7 @@ export class PathRecord {
   }
 
   write(recorded: Recorded): void {
+    this.checkPlace();
     if (JSON.stringify(recorded) === JSON.stringify(this.#recorded)) return void this.touch();
     const text = JSON.stringify({ format: FORMAT, ...recorded });
     fs.writeFileSync(`${this.path}.new`, text, { flush: true });
@@ -81,6 +122,8 @@ export class PathRecord {
   }
 
   close(): void {
+    clearInterval(this.#timer);
+    fs.closeSync(this.#batchFile);
     this.#lock.close();
   }
 

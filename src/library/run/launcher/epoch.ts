@@ -144,6 +144,8 @@ export class Epoch {
     await this.#parts.prepare(writer);
     const stored = storedFile(state, writer.pointer, signal);
     await site.file.write(stored, node.cluster, state.roster.access);
+    writer.onBatch = batch => site.file.reached(batch);
+    writer.onBatch(writer.pointer.batch);
     signal.throwIfAborted();
     const application = await site.start();
     this.#application = application;

@@ -75,7 +75,7 @@ export class FileKeeper {
       file.move('last');
       log(
         'info',
-        `${file.path} has changed since the last stop, and is adopted. The previous database is in ${kept}`,
+        `${file.path} is newer than the node's copy, and is adopted. The previous database is in ${kept}`,
       );
     }
     await this.#replace(writer);

@@ -19,7 +19,7 @@ export interface Site {
   start(): Promise<Application>;
 }
 
-/** Its calls come one at a time, and except for access() never while an application runs. */
+/** Its calls come one at a time, and except for access() and reached() never while an application runs. */
 export interface DatabaseFile {
   readonly path: string;
   /** The folder with the launcher's records and the files that it has moved. */
@@ -42,6 +42,8 @@ export interface DatabaseFile {
   keep(stored: StoredFile): Promise<string>;
   /** Makes the path the launcher's own, and writes `stored` there unless it is empty. */
   write(stored: StoredFile, cluster: number, access: FileAccess | undefined): Promise<void>;
+  /** Records that the launcher's own file has this batch. Never throws. */
+  reached(batch: number): void;
   /** Rule 16: hands the launcher's own file over to the user. Returns false if it is not complete. */
   leave(position: Position): Promise<boolean>;
 }

@@ -48,6 +48,7 @@ const DELETE_REPLACED = `DELETE FROM ${PAGES} WHERE +batch < ? AND number IN
 export class PageWriter {
   /** True from the proposal of a batch's last part until it is known to be committed. */
   isInDoubt = false;
+  onBatch: (batch: number) => void = () => {};
   readonly #state: RunState;
   readonly #signal: AbortSignal;
   #pointer: Pointer;
@@ -152,6 +153,7 @@ export class PageWriter {
     });
     this.isInDoubt = false;
     this.#pointer = { ...before, batch, pageSize, pageCount, untidy };
+    this.onBatch(batch);
   }
 
   get #deleteRows(): number {

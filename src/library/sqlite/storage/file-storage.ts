@@ -9,6 +9,7 @@ import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { invalid } from '../../../core/base/check-options.ts';
 import { stoppedError } from '../../../core/base/errors.ts';
+import { FilePlace } from '../../../core/base/system-file-place.ts';
 import { hasPermissionModel } from '../../../core/base/system-permissions.ts';
 import { Connection } from '../engine/connection.ts';
 import { damagedError } from '../engine/failures.ts';
@@ -49,6 +50,7 @@ export class FileStorage implements DatabaseStorage {
   writer!: Connection;
   #reader!: Connection;
   #wal = -1;
+  #places: FilePlace[] = [];
   #pageBytes = 0;
   #hasDroppedDraft = false;
   #checkpoints!: Checkpoints;
@@ -157,6 +159,7 @@ export class FileStorage implements DatabaseStorage {
   }
 
   committed(hasNewSchema: boolean): number {
+    this.#checkPlaces();
     if (hasNewSchema) {
       // SQLite does not tell other connections of new statistics.
       this.#reader.resetSchema();
@@ -176,7 +179,10 @@ export class FileStorage implements DatabaseStorage {
 
   /** A transaction that has left the WAL is durable already, because a checkpoint syncs the database. */
   flush(): Promise<void> {
-    return tracked(this.#flushes, fdatasync(this.#wal));
+    return tracked(
+      this.#flushes,
+      fdatasync(this.#wal).then(() => this.#checkPlaces()),
+    );
   }
 
   exportState(): AsyncIterable<Uint8Array> {
@@ -222,6 +228,10 @@ export class FileStorage implements DatabaseStorage {
     if (Number(busy) !== 0 || Number(log) < 0) return;
     const used = WAL_HEADER_BYTES.file + Number(log) * (WAL_HEADER_BYTES.page + this.#pageBytes);
     if (size > used + keptBytes) fs.ftruncateSync(this.#wal, Math.max(used, keptBytes));
+  }
+
+  #checkPlaces(): void {
+    for (const place of this.#places) place.check();
   }
 
   /** Reads the whole database, so it runs only after SQLite has reported damage. */
@@ -283,6 +293,8 @@ export class FileStorage implements DatabaseStorage {
       this.#pageBytes = Number(this.writer.own('PRAGMA page_size').get()!['page_size']);
       this.#reader = this.#openReader();
       this.#wal = fs.openSync(`${this.name}-wal`, 'r+');
+      const path = join(this.#directory, DATABASE_FILE);
+      this.#places = [new FilePlace(path), new FilePlace(`${path}-wal`)];
       this.#trimWal(0);
       syncDirectory(this.#directory);
     } catch (error) {

@@ -1,6 +1,8 @@
 // An open file of native LMDB.
 
+import { resolve } from 'node:path';
 import type { Database, DatabaseOptions, RootDatabase } from 'lmdb';
+import { FilePlace } from '../../../../core/base/system-file-place.ts';
 import { type BackendSize, TABLE_COUNT } from '../../backend/backend.ts';
 import { TABLE_FORMAT } from '../cursor.ts';
 import type {
@@ -12,6 +14,7 @@ import type {
   RootOptions,
   WriteList,
 } from '../host.ts';
+import { DATA_FILE } from '../host.ts';
 import { NativeCursor } from './cursor.ts';
 import { BINARY, openRoot } from './file.ts';
 import { InstructionList } from './instructions.ts';
@@ -41,6 +44,7 @@ interface SyncedDatabase {
 
 export class NativeRoot implements Root {
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
+  readonly #place: FilePlace;
   readonly #tables: Database<Uint8Array, Uint8Array>[] = [];
 
   constructor(path: string, { mapBytes, viewsMax, isOurs, isDurable }: RootOptions) {
@@ -60,6 +64,11 @@ export class NativeRoot implements Root {
       },
       isOurs,
     );
+    this.#place = new FilePlace(resolve(path, DATA_FILE));
+  }
+
+  checkPlace(): void {
+    this.#place.check();
   }
 
   tableNames(): Iterable<Uint8Array> {

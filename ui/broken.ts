@@ -16,7 +16,7 @@ export const BROKEN_RULES = {
       does: ['puts', 'put', 'timeout', 'split'],
     },
     'half-is-a-quorum': { first: 17, servers: 4 },
-    'old-vote-replies': { first: 27 },
+    'old-vote-replies': { first: 392 },
     'vote-kept-over-terms': { lesson: 'returns' },
     'term-not-adopted': { lesson: 'up-to-date' },
     'no-random-timeout': { lesson: 'break' },
@@ -25,7 +25,7 @@ export const BROKEN_RULES = {
   },
   log: {
     'no-consistency-check': { lesson: 'back-up' },
-    'heartbeat-not-checked': { lesson: 'joint' },
+    'heartbeat-not-checked': { lesson: 'back-up' },
     'truncate-always': { first: 399 },
     'conflict-kept': { lesson: 'figure-7' },
     'ack-whole-log': { lesson: 'figure-7' },

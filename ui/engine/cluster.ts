@@ -1,15 +1,16 @@
 // The simulated world of one run: servers with the production core, a clock, a network and disks. It
 // goes on from step to step; the same run always gives the same steps and the same hashes.
 
-import type { Ready } from '../../src/core/raft/io.ts';
+import type { Halt, Ready } from '../../src/core/raft/io.ts';
 import type { TraceEvent } from '../../src/core/raft/trace.ts';
 import { type Entry, NO_DATA, type NodeId } from '../../src/core/raft/types.ts';
 import { EventQueue } from '../../src/verify/sim/time/event-queue.ts';
 import { mix32, Prng } from '../../src/verify/sim/time/prng.ts';
+import { Acknowledgements } from './acknowledgements.ts';
 import type { Broken, Cause, Frame, Step } from './frame.ts';
 import { bytesOf, textOf } from './machine.ts';
 import { Network, type Travelling } from './network.ts';
-import { Patience } from './patience.ts';
+import { needlessHalt, Patience } from './patience.ts';
 import { Requests } from './requests.ts';
 import { type Act, changeText, type Run, type Settings } from './run.ts';
 import { type CoreClass, Server, type Surroundings, TICK_MS } from './server.ts';
@@ -18,6 +19,8 @@ import { Views } from './views.ts';
 
 /** Without anything to tell for so long, nothing will ever happen by itself. */
 const QUIET_EVENTS_MAX = 20_000;
+/** A client gives up a forwarded request after this time and two slow round trips. */
+const FORWARD_MS = 1_000;
 const NOTHING: readonly never[] = [];
 
 export class Cluster implements Surroundings {
@@ -30,7 +33,10 @@ export class Cluster implements Surroundings {
   readonly #views: Views;
   readonly #requests = new Requests(broken => this.broke(broken));
   readonly #patience = new Patience();
+  /** Only for a core with a rule taken out, and the production core beside it. */
+  readonly #acknowledgements: Acknowledgements | null;
   readonly #sessions = new Map<string, number>();
+  #hasLostDisk = false;
   #now = 0;
   #step = 0;
   #nextAct = 0;
@@ -45,6 +51,8 @@ export class Cluster implements Surroundings {
     this.core = core;
     this.settings = run.settings;
     const { seed, delayMs, lossPercent } = run.settings;
+    this.#acknowledgements =
+      run.settings.broken === null ? null : new Acknowledgements(broken => this.broke(broken));
     const loss = Prng.stream(seed, 'loss');
     this.#network = new Network({
       chance: Prng.stream(seed, 'network'),
@@ -111,6 +119,7 @@ export class Cluster implements Surroundings {
   }
 
   send(message: Travelling['message']): void {
+    this.#acknowledgements?.sent(message, this.#servers);
     this.#network.send(message);
   }
 
@@ -127,9 +136,9 @@ export class Cluster implements Surroundings {
     this.#events.push(event);
   }
 
-  applied(server: Server, entry: Entry, answer: string): void {
+  applied(entry: Entry, answer: string): void {
     const said = entry.kind === 'openSession' ? String(entry.index) : answer;
-    this.#requests.applied(server, entry, said);
+    this.#requests.applied(entry, said);
     if (entry.kind === 'openSession') this.#sessions.set(textOf(entry.data), entry.index);
   }
 
@@ -144,6 +153,12 @@ export class Cluster implements Surroundings {
   failed(server: Server, why: string): void {
     this.#failure = why;
     this.#requests.crashed(server.id);
+  }
+
+  halted(server: Server, halt: Halt): void {
+    this.#requests.crashed(server.id);
+    if (this.settings.broken === null || this.#hasLostDisk) return;
+    this.broke(needlessHalt(server.id, halt));
   }
 
   // -------------------------------------------------------------------------- events
@@ -167,6 +182,7 @@ export class Cluster implements Surroundings {
       if (server.raft === null || server.starts !== starts) return;
       this.#queue.push(this.#now + TICK_MS, 'timer', null, tick);
       server.step({ kind: 'tick' });
+      this.#requests.expire(server.id, this.#now - FORWARD_MS - 6 * this.settings.delayMs);
       this.#judgeProgress();
       // Time alone is nothing to tell; what a timer sets off is.
       if (this.#isHarmed || this.#events.some(isTold)) this.#cause = { kind: 'timer' };
@@ -205,6 +221,8 @@ export class Cluster implements Surroundings {
         return this.#server(act.at)?.step({ kind: 'campaign' });
       case 'crash':
       case 'wipe':
+        this.#hasLostDisk ||= act.do === 'wipe';
+        if (act.do === 'wipe') this.#acknowledgements?.wiped(act.at);
         this.#server(act.at)?.[act.do]();
         return this.#requests.crashed(act.at);
       case 'restart': {
@@ -258,8 +276,9 @@ export class Cluster implements Surroundings {
   }
 
   #ask(client: string, at: NodeId, text: string): number {
-    const id = this.#requests.ask(client, at, text);
-    if (this.#server(at)?.raft == null) this.#requests.end(id, 'refused', 'down');
+    const raft = this.#server(at)?.raft;
+    const id = this.#requests.ask(client, at, text, raft?.isLeader ? null : this.#now);
+    if (raft == null) this.#requests.end(id, 'refused', 'down');
     return id;
   }
 
@@ -277,6 +296,8 @@ export class Cluster implements Surroundings {
     const was = events[0]?.was ?? null;
     const now = events.at(-1)?.now ?? null;
     this.#views.touched(node, this.#now, now, cause.kind === 'act');
+    const server = this.#server(node);
+    if (server !== undefined) this.#acknowledgements?.check(server);
     const rules = events.length === 1 ? events[0]!.rules : events.flatMap(event => event.rules);
     this.#digest(node, now);
     const broken = this.#broken;

@@ -91,8 +91,8 @@ export type Cause =
 /** How much a step matters; each size of step goes on to the next one that is at least as large. */
 export type Size = 'event' | 'message' | 'turn';
 
-/** Figure 3, and what clients expect beyond it. */
-export type Property = RaftProperty | 'Linearizable Reads' | 'Progress';
+/** Figure 3, what it rests on, and what clients expect beyond it. */
+export type Property = RaftProperty | 'True Acknowledgements' | 'Linearizable Reads' | 'Progress';
 
 export interface Broken {
   readonly property: Property;

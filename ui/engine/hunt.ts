@@ -5,7 +5,7 @@
 import { Raft } from '../../src/core/raft/raft.ts';
 import { Chaos, type Wanted } from './chaos.ts';
 import { Cluster } from './cluster.ts';
-import type { Step } from './frame.ts';
+import type { Property, Step } from './frame.ts';
 import type { Run, TimedAct } from './run.ts';
 import type { CoreClass } from './server.ts';
 
@@ -22,11 +22,8 @@ export interface Hint extends Wanted {
 interface Harm {
   /** The step at which it is done. */
   readonly step: number;
-  /**
-   * Two leaders in a term say more than a cluster that stands still, and that says more than a server that has
-   * found a mistake in itself.
-   */
-  readonly rank: 0 | 1 | 2;
+  /** The lowest says most: see RANKS. */
+  readonly rank: number;
 }
 
 export interface Catch extends Harm {
@@ -34,6 +31,13 @@ export interface Catch extends Harm {
   /** So many were looked at. */
   readonly runs: number;
 }
+
+/**
+ * A broken property of Figure 3 or a stale read has rank 0. That says more than a false acknowledgement, a cluster
+ * that makes no progress, or a failed assertion.
+ */
+const RANKS: Partial<Record<Property, number>> = { 'True Acknowledgements': 1, Progress: 2 };
+const FAILURE_RANK = 3;
 
 const STEPS_MAX = 400;
 const ACTS_MAX = 9;
@@ -82,9 +86,8 @@ function play(chaos: Chaos, core: CoreClass, end: number): Omit<Catch, 'runs'> |
 }
 
 function harmOf({ n, broken, failure }: Step): Harm | null {
-  if (broken.some(({ property }) => property !== 'Progress')) return { step: n, rank: 0 };
-  if (broken.length > 0) return { step: n, rank: 1 };
-  return failure === null ? null : { step: n, rank: 2 };
+  if (broken.length === 0) return failure === null ? null : { step: n, rank: FAILURE_RANK };
+  return { step: n, rank: Math.min(...broken.map(({ property }) => RANKS[property] ?? 0)) };
 }
 
 /** The production core does no harm in it. */

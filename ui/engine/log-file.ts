@@ -65,7 +65,13 @@ export class LogFile {
     const hasRoom = isWhole && this.#read(this.#rest);
     if (this.#seen.length === 0) throw new Problem('emptyLog');
     const recording = new Recording(this.#seen, this.#reader?.verdict);
-    const gaps = this.#reader?.gaps ?? { unread: null, lacking: null, failed: null, untold: [] };
+    const gaps = this.#reader?.gaps ?? {
+      unread: null,
+      unclear: null,
+      lacking: null,
+      failed: null,
+      untold: [],
+    };
     const readTo = hasRoom ? null : this.#lines;
     const examples = this.#reader?.examples ?? [];
     return { recording, finding: { ...recording.finding, ...gaps, readTo, examples } };

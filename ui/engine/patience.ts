@@ -1,6 +1,8 @@
 // Whether the cluster gets on: while all servers run and reach each other, somebody has to lead, and what
 // a leader has taken on has to be answered. Raft promises no time for it; this waits for several elections.
 
+import type { Halt } from '../../src/core/raft/io.ts';
+import type { NodeId } from '../../src/core/raft/types.ts';
 import type { Broken } from './frame.ts';
 import type { Requests } from './requests.ts';
 import type { Server } from './server.ts';
@@ -21,20 +23,24 @@ export class Patience {
   judge(now: number, servers: readonly Server[], requests: Requests): Broken | null {
     if (this.#isJudged || now - this.#since < PATIENCE_MS) return null;
     this.#isJudged = true;
-    if (servers.some(({ raft }) => raft === null)) return null;
+    if (servers.some(({ raft, halt }) => raft === null || halt !== null)) return null;
     const leader = servers.find(({ raft }) => raft!.isLeader);
-    const halted = servers.find(({ halt }) => halt !== null);
-    const message =
-      halted !== undefined
-        ? `S${halted.id} has stopped for good`
-        : leader === undefined
-          ? 'nobody leads'
-          : unfinished(leader, servers, requests);
+    const message = leader === undefined ? 'nobody leads' : unfinished(leader, servers, requests);
     if (message === null) return null;
     const server = `S${leader?.id ?? 1}`;
     const since = `for ${PATIENCE_MS} ms, while all servers run and reach each other`;
     return { property: 'Progress', server, message: `${message} ${since}` };
   }
+}
+
+/** A server stops for good although no disk was lost. */
+export function needlessHalt(id: NodeId, halt: Halt): Broken {
+  const claim =
+    'acknowledged' in halt
+      ? `says that it has acknowledged entry ${halt.acknowledged}, which it lacks`
+      : 'contradicts its state';
+  const message = `S${id} stops for good, because S${halt.leader} ${claim}`;
+  return { property: 'Progress', server: `S${id}`, message };
 }
 
 function unfinished(leader: Server, servers: readonly Server[], requests: Requests): string | null {

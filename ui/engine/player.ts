@@ -4,7 +4,7 @@
 
 import { Cluster } from './cluster.ts';
 import type { Frame, Size, Step } from './frame.ts';
-import type { Act, Run, TimedAct } from './run.ts';
+import type { Act, Run, Settings, TimedAct } from './run.ts';
 import type { CoreClass } from './server.ts';
 import { isAtLeast } from './size.ts';
 
@@ -23,6 +23,8 @@ interface Branch {
   readonly steps: Step[];
   /** The first step at which a property was broken, or a server found a mistake in itself. */
   broken: number | null;
+  /** The step that was shown when another run was chosen. */
+  leftAt?: number;
   /** Where it leaves the run that it came from. */
   readonly from: number;
   /** Somebody has done something in it that no script says. */
@@ -125,6 +127,14 @@ export class Player {
     return this.go(n + 1);
   }
 
+  /** Starts a new cluster in a run of its own. The runs so far stay. */
+  restart(settings: Settings): Shown {
+    const run = { settings, acts: [] };
+    const { core } = this.#branch;
+    const branch = { run, core, stops: [0], steps: [], broken: null, from: 0, isOwn: true };
+    return this.choose(this.#branches.push(branch) - 1);
+  }
+
   /** A run with the same settings in which something else was done. */
   add(acts: readonly TimedAct[]): void {
     const { run, core, stops } = this.#branch;
@@ -138,9 +148,13 @@ export class Player {
   }
 
   choose(branch: number): Shown {
+    const left = this.#branch;
+    left.leftAt = this.#n;
     this.#chosen = Math.min(Math.max(0, branch), this.#branches.length - 1);
     this.#begin();
-    return this.go(Math.min(this.#n, this.#branch.steps.length));
+    const { run, steps, leftAt = steps.length } = this.#branch;
+    // Runs of one cluster are compared at the same step.
+    return this.go(run.settings === left.run.settings ? Math.min(this.#n, steps.length) : leftAt);
   }
 
   get #branch(): Branch {

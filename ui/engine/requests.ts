@@ -1,5 +1,5 @@
 // What clients have asked and were told. A server answers for an entry when it applies it at the place
-// and in the term that the leader named; another entry there means that the request is lost.
+// and in the term that the leader named; another entry there, or one of a later term before it, means that the request is lost.
 
 import type { Ready } from '../../src/core/raft/io.ts';
 import type { Entry, LogId, LogIndex, NodeId } from '../../src/core/raft/types.ts';
@@ -9,6 +9,8 @@ import type { Server } from './server.ts';
 interface Request {
   view: RequestView;
   place: LogId | null;
+  /** When a follower took it; null at a leader, and once the leader has answered. */
+  forwardedAt: number | null;
   /** The last write that had been answered when this was asked. */
   readonly after: LogIndex;
 }
@@ -24,6 +26,8 @@ export class Requests {
   #requests: Request[] = [];
   #reads: WaitingRead[] = [];
   #views: readonly RequestView[] = [];
+  /** The result of each applied entry, by index and term. */
+  readonly #results = new Map<string, string>();
   #answered: LogIndex = 0;
   readonly #tell: (broken: Broken) => void;
 
@@ -36,11 +40,12 @@ export class Requests {
   }
 
   /** Returns the request's number, which is also its batch or read. */
-  ask(client: string, at: NodeId, text: string): number {
+  ask(client: string, at: NodeId, text: string, forwardedAt: number | null): number {
     const id = this.#requests.length + 1;
     this.#requests.push({
       view: { id, client, at, text, state: 'waiting', answer: '' },
       place: null,
+      forwardedAt,
       after: this.#answered,
     });
     this.#share();
@@ -57,24 +62,47 @@ export class Requests {
   answered(server: Server, { receipts, reads }: Ready): void {
     for (const { batch, first, refusal } of receipts) {
       if (first === null) this.end(batch, 'refused', refusal ?? '');
-      else this.#requests[batch - 1]!.place = first;
+      else Object.assign(this.#requests[batch - 1]!, { place: first, forwardedAt: null });
     }
     for (const { read, index } of reads) {
-      const { text } = this.#requests[read - 1]!.view;
-      const key = text.replace('get ', '');
+      const request = this.#requests[read - 1]!;
+      request.forwardedAt = null;
+      const key = request.view.text.replace('get ', '');
       if (index === null) this.end(read, 'refused', 'noLeader');
       else this.#reads.push({ id: read, at: server.id, key, index });
     }
+    for (const request of this.#waitingAt(server.id)) this.#settle(request, server);
     this.readable(server);
   }
 
-  applied(server: Server, { index, term }: Entry, answer: string): void {
-    for (const { view, place } of this.#requests) {
-      if (view.state !== 'waiting' || view.at !== server.id || place?.index !== index) continue;
-      if (place.term === term) {
-        this.#answered = Math.max(this.#answered, index);
-        this.end(view.id, 'done', answer);
-      } else this.end(view.id, 'lost', '');
+  applied({ index, term }: Entry, answer: string): void {
+    this.#results.set(`${index}/${term}`, answer);
+  }
+
+  /** A follower forwards a request once. If that message or its answer is lost, the outcome stays unknown. */
+  expire(id: NodeId, before: number): void {
+    for (const { view, forwardedAt } of this.#waitingAt(id)) {
+      if (forwardedAt !== null && forwardedAt < before) this.end(view.id, 'unknown', '');
+    }
+  }
+
+  #waitingAt(id: NodeId): Request[] {
+    return this.#requests.filter(({ view }) => view.state === 'waiting' && view.at === id);
+  }
+
+  /** Ends a write as soon as the applied entries of its server decide it. */
+  #settle({ view: { id }, place }: Request, { raft, machine }: Server): void {
+    if (place === null) return;
+    const term = raft!.termAt(Math.min(place.index, machine.index));
+    if (place.index > machine.index) {
+      // Terms never decrease along a log.
+      if (term !== undefined && term > place.term) this.end(id, 'lost', '');
+    } else if (term === place.term) {
+      this.#answered = Math.max(this.#answered, place.index);
+      this.end(id, 'done', this.#results.get(`${place.index}/${term}`) ?? '');
+    } else {
+      // A snapshot does not say which entries it was made of.
+      this.end(id, term === undefined ? 'unknown' : 'lost', '');
     }
   }
 
@@ -106,7 +134,7 @@ export class Requests {
 
   /** Requests that wait for this server end with an unknown outcome. */
   crashed(id: NodeId): void {
-    for (const { view } of this.#requests) if (view.at === id) this.end(view.id, 'unknown', '');
+    for (const { view } of this.#waitingAt(id)) this.end(view.id, 'unknown', '');
     this.#reads = this.#reads.filter(({ at }) => at !== id);
   }
 

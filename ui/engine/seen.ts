@@ -42,6 +42,8 @@ export interface Seen {
 export interface Gaps {
   /** The first thing that could not be read, and was left out. */
   readonly unread: { readonly line: number; readonly text: string } | null;
+  /** The first line that may be about another server than the one that printed it. */
+  readonly unclear: Example | null;
   /** The first log that lacks what its server had committed: a snapshot has it, or it is lost. */
   readonly lacking: { readonly line: number; readonly server: string } | null;
   /** The first line in which a test says that it has failed. */

@@ -41,9 +41,11 @@ export interface Surroundings {
   /** Runs it later, unless the server has crashed by then. */
   written(server: Server, run: () => void): void;
   traced(event: TraceEvent): void;
-  applied(server: Server, entry: Entry, answer: string): void;
+  applied(entry: Entry, answer: string): void;
   answered(server: Server, ready: Ready): void;
   broke(broken: Broken): void;
+  /** The core has stopped for good. */
+  halted(server: Server, halt: Halt): void;
   /** The core has asserted something that does not hold. */
   failed(server: Server, why: string): void;
 }
@@ -148,6 +150,7 @@ export class Server {
     for (;;) {
       const ready = this.#raft?.ready() ?? null;
       if (ready === null) return;
+      if (this.halt === null && ready.halt !== null) this.#around.halted(this, ready.halt);
       this.halt ??= ready.halt;
       for (const message of ready.messages) this.#around.send(message);
       this.#persist(ready);
@@ -195,7 +198,7 @@ export class Server {
     if (entries.length === 0) return;
     for (const entry of entries) {
       this.#checkOrder(entry);
-      this.#around.applied(this, entry, this.machine.apply(entry));
+      this.#around.applied(entry, this.machine.apply(entry));
     }
     this.#raft!.step({ kind: 'applied', index: entries.at(-1)!.index });
   }

@@ -131,6 +131,10 @@ export class Studio {
     return this.#player?.act(act) ?? this.#open.shown;
   }
 
+  restart(settings: Settings): Shown {
+    return this.#player?.restart(checkSettings(settings)) ?? this.#open.shown;
+  }
+
   choose(branch: number, step?: number): Shown {
     this.#player?.choose(branch);
     return step === undefined ? this.#open.shown : this.go(step);

@@ -38,6 +38,7 @@ export class TextReader implements LineReader {
   #terms = new KnownTerms();
   #claims = new Claims();
   #unread: Gaps['unread'] = null;
+  #unclear: Gaps['unclear'] = null;
   #lacking: Gaps['lacking'] = null;
   #failed: Example | null = null;
   #midnight: number | null = null;
@@ -52,7 +53,13 @@ export class TextReader implements LineReader {
 
   get gaps(): Gaps {
     const untold = JUDGED.filter(name => !this.#told.has(name));
-    return { unread: this.#firstUnread(), lacking: this.#lacking, failed: this.#failed, untold };
+    return {
+      unread: this.#firstUnread(),
+      unclear: this.#unclear,
+      lacking: this.#lacking,
+      failed: this.#failed,
+      untold,
+    };
   }
 
   #firstUnread(): Gaps['unread'] {
@@ -69,6 +76,8 @@ export class TextReader implements LineReader {
     const parts = this.#pattern === null ? this.#partsOf({ line, text }) : [];
     const fields: Fields =
       this.#pattern?.exec(text)?.groups ?? Object.fromEntries(parts.map(p => [p.field, p.value]));
+    if (fields['unclear'] !== undefined)
+      this.#unclear ??= { line, text: text.slice(0, UNREAD_SHOWN) };
     const hasState = STATE.some(name => fields[name] !== undefined);
     if (fields['server'] === undefined) return hasState ? this.#leaveOut(line, text) : null;
     const isEvent = parts.some(part => part.field === 'role' && part.isEvent);

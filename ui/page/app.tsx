@@ -7,10 +7,12 @@ import { LineReading } from './line-reading.tsx';
 import { Logs } from './logs.tsx';
 import { Menu } from './menu.tsx';
 import { choose } from './moves.ts';
+import { visit } from './opening.ts';
 import { Properties } from './properties.tsx';
 import { Ring } from './ring.tsx';
 import { share } from './show.ts';
 import {
+  behindArticle,
   closeMenu,
   isArticle,
   isLabRun,
@@ -18,6 +20,7 @@ import {
   isUnread,
   language,
   lesson,
+  lessonWords,
   notice,
   openMenu,
   problem,
@@ -53,8 +56,27 @@ export function App() {
           <Page />
         )}
       </main>
-      {shown.value !== null && !isText && !isUnread.value && <Controls />}
+      <footer>
+        <p class="notice" role="status">
+          <Text>{notice.value}</Text>
+        </p>
+        {shown.value !== null && !isText && !isUnread.value && <Controls />}
+        {isText && <WayBack />}
+      </footer>
     </>
+  );
+}
+
+function WayBack() {
+  const { ui, lessons } = words.value;
+  const id = behindArticle.value;
+  if (id === null) return null;
+  return (
+    <div class="controls">
+      <button type="button" onClick={() => visit(id)}>
+        ← {ui.toRun} {lessons[id]?.title}
+      </button>
+    </div>
   );
 }
 
@@ -93,9 +115,6 @@ function Page() {
     <div class="page">
       <div class="words">
         <LessonPanel />
-        <p class="notice" role="status">
-          <Text>{notice.value}</Text>
-        </p>
       </div>
       {!isUnread.value && <Stage />}
       {lesson.value === 'own' && !isLabRun.value && <LineReading />}
@@ -120,10 +139,11 @@ function Stage() {
   );
 }
 
-/** The runs that began where somebody changed the past. */
+/** The runs that began where somebody changed the past, or started a new cluster. */
 function Branches() {
   const { branches, branch } = shown.value!;
   const { ui } = words.value;
+  const isScripted = lessonWords.value.scenes.length > 1;
   if (branches.length < 2) return null;
   return (
     <fieldset class="branches">
@@ -135,7 +155,7 @@ function Branches() {
           aria-pressed={i === branch}
           onClick={() => choose(i)}
         >
-          {i === 0 ? ui.lessonPath : `${ui.yours} ${i}`}
+          {!isScripted ? `${ui.run} ${i + 1}` : i === 0 ? ui.lessonPath : `${ui.yours} ${i}`}
         </button>
       ))}
     </fieldset>

@@ -4,7 +4,7 @@ import { clock } from './journey.ts';
 import { hashText } from './link.ts';
 import { back, forward, go, play } from './moves.ts';
 import { next, visit } from './opening.ts';
-import { followingLesson, hasGaps, isAsked, isPlaying, shown, size, words } from './store.ts';
+import { followingLesson, isAsked, isPlaying, isUndecided, shown, size, words } from './store.ts';
 
 function mainWord(): 'skip' | 'next' | 'nextLesson' {
   if (clock.value !== null) return 'skip';
@@ -66,11 +66,9 @@ export function Controls() {
         <span title={hashText(frame.hash)}>{said.step(frame.n, Math.round(frame.at))}</span>
         {isOver && <span class="ended">{ui.ended}</span>}
         {broken === null ? (
-          !hasGaps.value && (
-            <button type="button" class="holds" onClick={() => visit('figure-3')}>
-              ✓ {ui.sound}
-            </button>
-          )
+          <button type="button" class="holds" onClick={() => visit('figure-3')}>
+            {isUndecided.value ? `? ${ui.undecided}` : `✓ ${ui.sound}`}
+          </button>
         ) : (
           <button type="button" class="harm" onClick={() => go(broken)}>
             ✗ {ui.harm} {broken}

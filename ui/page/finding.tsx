@@ -49,13 +49,14 @@ function Cause({ cause, didHarm }: { cause: Misstep; didHarm: boolean }) {
   );
 }
 
-function Gaps({ failed, unread, lacking, untold, unseen, unled, unshown }: LogFinding) {
+function Gaps({ failed, unread, unclear, lacking, untold, unseen, unled, unshown }: LogFinding) {
   const { said, log } = words.value;
   // Where no line tells any log, or only its end, that is said once.
   const hasLogs = !untold.includes('log') && lacking === null;
   const gaps = [
     failed !== null && log.failed(failed.line, failed.text),
     unread !== null && said.unread(unread.line, unread.text),
+    unclear !== null && log.unclear(unclear.line, unclear.text),
     lacking !== null && said.lacking(lacking.line, lacking.server),
     untold.length > 0 && said.untold(untold.join('`, `')),
     hasLogs && unseen.length > 0 && said.unseen(unseen.join(', ')),

@@ -1,6 +1,6 @@
 // Moves within the run that is open.
 
-import type { Act } from '../engine/run.ts';
+import type { Act, Settings } from '../engine/run.ts';
 import type { Stride } from '../engine/studio.ts';
 import { abandon, ask } from './engine.ts';
 import { cutShort, isStill, travel } from './journey.ts';
@@ -106,6 +106,8 @@ export const back = (stride: Stride = 'stop') => jump(() => show(ask('back', str
 export const go = (step: number) => jump(() => show(ask('go', step)));
 export const choose = (branch: number, step?: number) =>
   jump(() => show(ask('choose', branch, step)));
+
+export const restart = (settings: Settings) => jump(() => show(ask('restart', settings)));
 
 /** Unlike a move, an act is never dropped for a newer one. It happens at the step that is shown. */
 export async function act(what: Act): Promise<void> {

@@ -4,7 +4,6 @@ import type { SimulateOptions } from '../../src/verify/sim/types.ts';
 import { isLabLine, LAB_RECORDING } from '../engine/lab-lines.ts';
 import { checkedCorrections } from '../engine/lines/corrections.ts';
 import type { Shown } from '../engine/player.ts';
-import type { Settings } from '../engine/run.ts';
 import { SAMPLE_LOG } from '../lessons/sample-log.ts';
 import { ask } from './engine.ts';
 import { clock, cutShort } from './journey.ts';
@@ -12,9 +11,10 @@ import { hashText, type Link, readLink } from './link.ts';
 import { recall } from './memory.ts';
 import { forward, leave } from './moves.ts';
 import { fillIn, keepLog, keptLog, type OwnLog, ownLog } from './own-log.ts';
-import { keepAddress, OWN_ENTRY, show } from './show.ts';
+import { isLastRun, keepAddress, keepInHistory, OWN_ENTRY, show } from './show.ts';
 import { bringIntoSight, focusSoon } from './sight.ts';
 import {
+  behindArticle,
   chosenServer,
   followingLesson,
   gap,
@@ -22,6 +22,7 @@ import {
   isAsked,
   isBusy,
   isMenuOpen,
+  lesson,
   type News,
   news,
   notice,
@@ -33,15 +34,20 @@ import {
 
 const SEARCH_MS = 1500;
 
-export async function open(id: string, settings?: Partial<Settings>): Promise<void> {
+export async function open(id: string): Promise<void> {
+  const isResumed = id === behindArticle.value;
+  keepInHistory();
+  // An article leaves the run open behind it, unless the engine is abandoned for it.
+  const behind = isArticle(lesson.value) ? behindArticle.value : lesson.value;
+  behindArticle.value = isArticle(id) && shown.value !== null && !isBusy.value ? behind : null;
   leave();
   isMenuOpen.value = false;
-  chosenServer.value = 1;
-  news.value = null;
-  if (id === 'own') return readLog({ text: ownLog.value.text || SAMPLE_LOG });
-  // A text: whatever was open stays open behind it.
+  if (isResumed) return show(shown.value!, id);
   if (isArticle(id)) return show(shown.value ?? ask('open', { lesson: 'election', step: 0 }), id);
-  await show(ask('open', { lesson: id, step: 0, settings }), id);
+  chosenServer.value = 1;
+  if (id === 'own') return readLog({ text: ownLog.value.text || SAMPLE_LOG });
+  news.value = null;
+  await show(ask('open', { lesson: id, step: 0 }), id);
 }
 
 /** As open(), on the user's choice: the pressed button is gone, so the focus moves to the heading. */
@@ -59,7 +65,7 @@ export async function next(isHeld = false): Promise<void> {
 
 /** Shows what takes its time; `told` is what stands beside it until then. */
 async function showLate(told: News, wish: Promise<Shown>, id: string): Promise<void> {
-  news.value = told;
+  [news.value, behindArticle.value] = [told, null];
   isBusy.value = true;
   await show(wish, id);
   isBusy.value = false;
@@ -68,6 +74,7 @@ async function showLate(told: News, wish: Promise<Shown>, id: string): Promise<v
 
 /** Takes a rule out of the core and shows what comes of it. */
 export async function breakRule(rule: string, searchMs = SEARCH_MS): Promise<void> {
+  keepInHistory();
   leave();
   const wish = ask('breakRule', rule, searchMs).then(({ shown: value, found }) => {
     news.value = { kind: 'rule', rule, found };
@@ -80,11 +87,21 @@ export async function breakRule(rule: string, searchMs = SEARCH_MS): Promise<voi
 
 /** Shows the first run that does harm without the rule. A longer search could end at another property. */
 export async function showBreach(rule: string): Promise<void> {
+  behindArticle.value = null;
   await visit('break');
   await breakRule(rule, 0);
 }
 
+/** Empties the field, and takes the verdict on its log away. */
+export function clearLog(): void {
+  keepInHistory();
+  leave();
+  ownLog.value = { ...ownLog.value, text: '', file: null };
+  [news.value, problem.value] = [null, null];
+}
+
 export async function dropLog(file: File): Promise<void> {
+  keepInHistory();
   await fillIn(file);
   await readLog();
 }
@@ -134,6 +151,8 @@ export async function begin(address: string): Promise<void> {
   keepAddress();
   const link = readLink(address) ?? readLink(recall('lesson') ?? '');
   if (link === null) return open('election');
+  if (link.lesson === behindArticle.value && isLastRun(address)) return open(link.lesson);
+  if (!isArticle(link.lesson)) [behindArticle.value, news.value] = [null, null];
   leave();
   await follow(link);
   if (problem.value !== null && link.lesson !== 'own') {

@@ -1,9 +1,10 @@
-// The settings of the sandbox's cluster. A change starts a new cluster.
+// The settings of the sandbox's cluster. Only the button starts a new cluster, because an arrow key changes a list.
 
+import { useSignal } from '@preact/signals';
 import { SERVERS_MAX } from '../engine/checked.ts';
 import type { Settings } from '../engine/run.ts';
-import { changedSettings } from '../lessons/index.ts';
-import { open } from './opening.ts';
+import { restart } from './moves.ts';
+import { focusSoon } from './sight.ts';
 import { shown, words } from './store.ts';
 
 const CHOICES = {
@@ -13,28 +14,54 @@ const CHOICES = {
   electionMs: [60, 150, 300, 1000, 3000],
 };
 
-function change(to: Partial<Settings>): void {
-  void open('sandbox', { ...changedSettings('sandbox', shown.value!.run.settings), ...to });
+interface FieldProps<Name> {
+  readonly name: Name;
+  readonly settings: Settings;
+  change(to: Partial<Settings>): void;
 }
 
 export function SandboxSettings() {
+  const { settings } = shown.value!.run;
+  return <Draft key={JSON.stringify(settings)} current={settings} />;
+}
+
+function Draft({ current }: { current: Settings }) {
   const { ui } = words.value;
+  const draft = useSignal(current);
+  const field = {
+    settings: draft.value,
+    change: (to: Partial<Settings>) => {
+      draft.value = { ...draft.value, ...to };
+    },
+  };
+  const start = async () => {
+    await restart(draft.value);
+    focusSoon('.branches [aria-pressed=true]');
+  };
   return (
     <fieldset class="tool founding">
       <legend>{ui.founding}</legend>
-      <Choice name="servers" label={ui.serverCount} />
-      <Choice name="delayMs" label={ui.messageDelay} />
-      <Choice name="lossPercent" label={ui.messageLoss} />
-      <Choice name="electionMs" label={ui.electionTimeout} />
+      <Choice name="servers" label={ui.serverCount} {...field} />
+      <Choice name="delayMs" label={ui.messageDelay} {...field} />
+      <Choice name="lossPercent" label={ui.messageLoss} {...field} />
+      <Choice name="electionMs" label={ui.electionTimeout} {...field} />
+      <Switch name="preVote" {...field} />
+      <Switch name="checkQuorum" {...field} />
+      <button type="button" onClick={start}>
+        {ui.startCluster}
+      </button>
       <p class="help">{ui.timingHelp}</p>
-      <Switch name="preVote" />
-      <Switch name="checkQuorum" />
     </fieldset>
   );
 }
 
-function Choice({ name, label }: { name: keyof typeof CHOICES; label: string }) {
-  const value = shown.value!.run.settings[name];
+function Choice({
+  name,
+  label,
+  settings,
+  change,
+}: FieldProps<keyof typeof CHOICES> & { label: string }) {
+  const value = settings[name];
   // A link may have a value that is not offered.
   const values = [...new Set([...CHOICES[name], value])].sort((a, b) => a - b);
   return (
@@ -53,8 +80,8 @@ function Choice({ name, label }: { name: keyof typeof CHOICES; label: string }) 
   );
 }
 
-function Switch({ name }: { name: 'preVote' | 'checkQuorum' }) {
-  const isOn = shown.value!.run.settings[name];
+function Switch({ name, settings, change }: FieldProps<'preVote' | 'checkQuorum'>) {
+  const isOn = settings[name];
   return (
     <label>
       <input type="checkbox" checked={isOn} onChange={() => change({ [name]: !isOn })} />{' '}

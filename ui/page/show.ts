@@ -20,6 +20,7 @@ export async function show(wish: Shown | Promise<Shown>, id = lesson.value): Pro
       [lesson.value, shown.value, problem.value] = [id, value, null];
     });
     clearTimeout(addressTimer);
+    isAddressDue = true;
     addressTimer = setTimeout(writeAddress, ADDRESS_MS);
   } catch (error) {
     problem.value = explain(error instanceof Error ? error.message : String(error));
@@ -43,19 +44,36 @@ let addressTimer: ReturnType<typeof setTimeout> | undefined;
 
 /** The lesson that the address names, once somebody is in it: from the next one the browser leads back to it. */
 let written: string | null = null;
+/** The address of the run that was shown last. An article is no run. */
+let runAddress = '';
+let isKept = false;
+let isAddressDue = false;
+
+/** Another run is about to open: the browser's Back button must lead to the present one, at its present step. */
+export function keepInHistory(): void {
+  if (isAddressDue) writeAddress();
+  isKept = written !== null;
+}
 
 /** The address stays as it is until something else is shown, which then takes its place in the history. */
 export function keepAddress(): void {
   clearTimeout(addressTimer);
-  written = null;
+  [written, isKept, isAddressDue] = [null, false, false];
+}
+
+export function isLastRun(address: string): boolean {
+  return address === runAddress;
 }
 
 function writeAddress(): void {
+  clearTimeout(addressTimer);
   if (shown.value === null) return;
   const link = writeLink(lesson.value, shown.value, ownPart(shown.value));
-  const isNext = written !== null && written !== lesson.value;
+  const isNext =
+    (written !== null && written !== lesson.value) || (isKept && link !== location.hash);
   history[isNext ? 'pushState' : 'replaceState'](OWN_ENTRY, '', link);
-  written = lesson.value;
+  [written, isKept, isAddressDue] = [lesson.value, false, false];
+  if (!isArticle(lesson.value)) runAddress = link;
   remember('lesson', link);
 }
 

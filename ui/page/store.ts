@@ -7,7 +7,7 @@ import type { Size } from '../engine/frame.ts';
 import type { LogFinding } from '../engine/log-file.ts';
 import type { Shown } from '../engine/player.ts';
 import type { Found } from '../engine/studio.ts';
-import { isSound } from '../engine/verdict.ts';
+import { isComplete, isSound } from '../engine/verdict.ts';
 import { EN } from '../words/en.ts';
 import type { LessonWords, SceneWords, Words } from '../words/types.ts';
 import { ZH } from '../words/zh.ts';
@@ -56,6 +56,9 @@ narrow.onchange = () => {
 export function isArticle(id: string): boolean {
   return id === 'fidelity' || id === 'figure-3';
 }
+
+/** The lesson whose run is still open behind the shown article. */
+export const behindArticle = signal<string | null>(null);
 
 /** The shown log is a recording of `npm run lab -- --open`. */
 export const isLabRun = computed(
@@ -111,6 +114,12 @@ export const hasGaps = computed(() => {
   if (news.value?.kind !== 'log') return false;
   const { finding } = news.value;
   return finding.broken === null && !isSound(finding);
+});
+
+/** No property is broken up to the shown step, but the log does not show that they hold. */
+export const isUndecided = computed(() => {
+  if (lesson.value !== 'own') return false;
+  return news.value?.kind !== 'log' || hasGaps.value || !isComplete(news.value.finding);
 });
 
 export const chosenAnswer = computed(() => answers.value[`${lesson.value}/${scene.value}`]);

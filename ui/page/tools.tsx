@@ -3,11 +3,12 @@
 
 import { BROKEN_RULES, type BrokenGroup, type BrokenRule } from '../broken.ts';
 import { Finding } from './finding.tsx';
-import { breakRule, dropLog, readLog } from './opening.ts';
+import { breakRule, clearLog, dropLog, readLog } from './opening.ts';
 import { ownLog } from './own-log.ts';
 import { SandboxSettings } from './sandbox.tsx';
 import { isLabRun, lesson, news, shown, words } from './store.ts';
 import { Text } from './text.tsx';
+import { TakenOut } from './verdict.tsx';
 
 export function Tool() {
   switch (lesson.value) {
@@ -34,6 +35,7 @@ function Rules() {
     <fieldset class="tool">
       <legend>{ui.break}</legend>
       <p class="why" role="status">
+        {told?.kind === 'rule' && told.found === null && <TakenOut rule={told.rule} />}
         {told?.kind === 'waiting' && ui.searching}
         {told?.kind === 'rule' &&
           (told.found === null ? ui.notFound : said.found(told.found.step, told.found.runs))}
@@ -101,9 +103,16 @@ function OwnLog() {
           onChange={({ currentTarget: { files } }) => {
             if (files?.[0] !== undefined) void dropLog(files[0]);
           }}
+          onClick={({ currentTarget }) => {
+            // Otherwise the same file could not be chosen again.
+            currentTarget.value = '';
+          }}
         />
       </label>
       {!isLabRun.value && <LogField />}
+      <button type="button" onClick={clearLog}>
+        {ui.clearLog}
+      </button>
     </form>
   );
 }
@@ -120,7 +129,12 @@ function LogField() {
         rows={9}
         aria-label={ui.logFile}
         spellcheck={false}
-        readOnly={file !== null}
+        onBeforeInput={({ currentTarget }) => {
+          if (file === null) return;
+          // The field has only the beginning of the file, so an edit replaces all of it.
+          currentTarget.value = '';
+          clearLog();
+        }}
         value={text}
         onInput={event => change({ text: event.currentTarget.value })}
       />

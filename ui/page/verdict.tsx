@@ -1,20 +1,22 @@
 // The properties that the shown step breaks. They follow the lesson's text, so that both are visible together.
 
-import { gap, shown, words } from './store.ts';
+import type { BrokenRule } from '../broken.ts';
+import { gap, lesson, shown, words } from './store.ts';
+import { Text } from './text.tsx';
 
 /** The prefix of a failed assertion of the core. */
-const ASSERTED = /^raft: .*does not: /;
+const ASSERTED = /^raft: assertion failed: /;
 
 export function Verdict() {
   const { remark, properties, ui } = words.value;
-  const step = shown.value!.steps.at(-1);
+  const { steps, run } = shown.value!;
+  const step = steps.at(-1);
+  const rule = lesson.value === 'break' ? run.settings.broken : null;
   return (
     <div class="verdict" aria-live="polite">
-      {step?.failure != null && (
-        <p class="broken">
-          <strong>{ui.mistaken}</strong>
-          {gap}
-          <q lang="en">{step.failure.replace(ASSERTED, '')}</q>
+      {rule !== null && (
+        <p class="taken-out">
+          <TakenOut rule={rule} />
         </p>
       )}
       {step?.broken.map(({ property, message }) => (
@@ -25,6 +27,25 @@ export function Verdict() {
           {properties[property]} <q>{remark(message)}</q>
         </p>
       ))}
+      {step?.failure != null && (
+        <p class="broken">
+          <strong>{ui.mistaken}</strong>
+          {gap}
+          <q>{remark(step.failure.replace(ASSERTED, ''))}</q>
+        </p>
+      )}
     </div>
+  );
+}
+
+export function TakenOut({ rule }: { rule: string }) {
+  const { ui, broken } = words.value;
+  return (
+    <>
+      <strong>{ui.takenOut}</strong>
+      {gap}
+      <Text>{broken[rule as BrokenRule]}</Text>
+      {gap}
+    </>
   );
 }

@@ -189,7 +189,7 @@ function Messages() {
 
 function Clients() {
   const { requests } = shown.value!.frame;
-  const { ui } = words.value;
+  const { ui, remark } = words.value;
   if (requests.length === 0) return null;
   return (
     <table class="clients">
@@ -203,7 +203,9 @@ function Clients() {
               <code>{text}</code>
             </td>
             <td>
-              {ui[state]} {answer !== '' && <code>{answer}</code>}
+              {ui[state]}{' '}
+              {answer !== '' &&
+                (state === 'refused' ? <q>{remark(answer)}</q> : <code>{answer}</code>)}
             </td>
           </tr>
         ))}

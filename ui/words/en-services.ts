@@ -243,7 +243,7 @@ export const EN_SERVICES: Readonly<Record<string, LessonWords>> = {
     goal: 'what your own ideas do to a cluster',
     scenes: [
       {
-        say: 'Five servers, and you. Crash them, cut their links, take messages away. The properties of the paper are checked after every step. Can you make two servers apply different commands at the same index? With all rules in force nobody has managed that yet, nor has our simulator, unless a disk was lost: against that no rule of the paper helps.',
+        say: 'A cluster, and you. Crash its servers, cut their links, take messages away. The properties of the paper are checked after every step. Can you make two servers apply different commands at the same index? With all rules in force nobody has managed that yet, nor has our simulator, unless a disk was lost: against that no rule of the paper helps.',
       },
     ],
   },

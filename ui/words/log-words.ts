@@ -16,6 +16,7 @@ export interface LogWords {
   cause(line: number, didHarm: boolean): string;
   failed(line: number, text: string): string;
   unshown(server: string, index: number): string;
+  unclear(line: number, text: string): string;
   unled(term: number): string;
 }
 
@@ -39,6 +40,7 @@ export const EN_LOG: LogWords = {
     candidate: 'is candidate',
     follower: 'is follower',
     carried: 'of a message',
+    unclear: 'whose?',
     nothing: 'nothing of this server',
   },
   missteps: {
@@ -56,6 +58,8 @@ export const EN_LOG: LogWords = {
   failed: (line, text) => `A test has failed, in line ${line}: \`${text}\``,
   unshown: (server, index) =>
     `${server} commits entry ${index}, and no line shows that entry in its log.`,
+  unclear: (line, text) =>
+    `Line ${line}: \`${text}\` may be about another server, so that part was left out. Click its words below to say what they mean.`,
   unled: term => `There are entries of term ${term}, and no line was read that names its leader.`,
 };
 
@@ -79,6 +83,7 @@ export const ZH_LOG: LogWords = {
     candidate: '是候选人',
     follower: '是跟随者',
     carried: '消息的任期',
+    unclear: '指谁？',
     nothing: '与本服务器无关',
   },
   missteps: {
@@ -95,5 +100,7 @@ export const ZH_LOG: LogWords = {
   cause: (line, didHarm) => `${didHarm ? '起因在' : '请检查'}第 ${line} 行：`,
   failed: (line, text) => `第 ${line} 行显示测试失败：\`${text}\``,
   unshown: (server, index) => `${server} 提交了条目 ${index}，但没有一行给出它日志中的这个条目。`,
+  unclear: (line, text) =>
+    `第 ${line} 行的 \`${text}\` 可能说的是另一台服务器，这部分已略过。请点击下面的单词，指明它们的含义。`,
   unled: term => `日志里有任期 ${term} 的条目，但没有读到该任期的领导者是谁。`,
 };

@@ -1,10 +1,27 @@
 // The core and the checker remark on a step in terse English, with servers as numbers. Here are those remarks as
 // the page says them. In a pattern, `#` is a number, `@` a server's number and `*` any text; `$1` is the first of them.
 
+import type { RefusalReason } from '../../src/core/raft/messages.ts';
+
 type Remark = readonly [pattern: string, zh: string, en?: string];
 
 const QUIET = ' for # ms, while all servers run and reach each other';
 const COUNTED = '@ has counted acknowledgements up to # in term #';
+
+const REFUSALS: Readonly<Record<RefusalReason | 'down', readonly [zh: string, en: string]>> = {
+  down: ['服务器已宕机', 'the server is down'],
+  stopped: ['服务器已停止', 'the server has stopped'],
+  noLeader: ['它不知道谁是领导者', 'it knows no leader'],
+  notLeader: ['领导者已变更', 'the leader has changed'],
+  overloaded: ['领导者过载', 'the leader is overloaded'],
+  transferring: ['正在移交领导权', 'the leader is handing over'],
+  tooLarge: ['命令太大', 'the command is too large'],
+  changeInProgress: ['另一次成员变更尚未完成', 'another change is in progress'],
+  notReady: ['领导者在本任期还没有提交', 'the leader has not committed in its term'],
+  configMismatch: ['成员已变更', 'the members have changed'],
+  invalidChange: ['变更无效', 'the change is invalid'],
+  learnerBehind: ['学习者还没有追上', 'the learner has not caught up'],
+};
 
 const REMARKS: readonly Remark[] = [
   ['term #', '任期 $1'],
@@ -32,7 +49,10 @@ const REMARKS: readonly Remark[] = [
   ],
   ['not committed: entry term #, current term #', '不提交：条目属于任期 $1，当前任期是 $2'],
   ['offset #, # bytes', '偏移 $1，共 $2 字节'],
-  ['refused: *', '已拒绝：$1'],
+  ...Object.entries(REFUSALS).flatMap(([reason, [zh, en]]): Remark[] => [
+    [reason, zh, en],
+    [`refused: ${reason}`, `已拒绝：${zh}`, `refused: ${en}`],
+  ]),
   ['the joint configuration is committed: leave it', '联合配置已提交，转入新配置'],
   ['not in the committed configuration', '不在已提交的配置中'],
   ['the read waits for the first commit of the term', '读取要等本任期的第一次提交'],
@@ -66,7 +86,36 @@ const REMARKS: readonly Remark[] = [
     '* answers * without entry #, which was answered before',
     '$1 答复 $2 时缺少此前已答复过的条目 $3',
   ],
-  [`* has stopped for good${QUIET}`, '$1 已永久停止'],
+  ['* loses entry #, which it has acknowledged to *', '$1 丢失了已向 $3 确认过的条目 $2'],
+  [
+    '* acknowledges entry # to *, although their logs differ there',
+    '$1 向 $3 确认了条目 $2，可两份日志在那里并不一致',
+  ],
+  [
+    '* counts entry # for *, which has not acknowledged it',
+    '$1 认为 $3 已存储条目 $2，可它并未确认过',
+  ],
+  [
+    '* stops for good, because * says that it has acknowledged entry #, which it lacks',
+    '$1 永久停止：$2 说它确认过条目 $3，而它没有这个条目',
+  ],
+  ['* stops for good, because * contradicts its state', '$1 永久停止：$2 与它的状态矛盾'],
+  ['* applies entry # after entry #', '$1 在条目 $3 之后应用了条目 $2'],
+  [
+    'a leader has stored its own vote',
+    '它就要成为领导者，自己的选票却不在磁盘上。重启后它可能在同一任期再投一票，从而破坏 Election Safety',
+    'it is about to lead, and its own vote is not on disk. After a restart it could vote again in this term, and break Election Safety',
+  ],
+  [
+    'a committed entry is in the log',
+    '它就要提交日志里没有的条目，这会破坏 State Machine Safety',
+    'it is about to commit an entry that its log lacks, which would break State Machine Safety',
+  ],
+  [
+    'a follower accepts only what this leader has sent',
+    '跟随者确认了这个领导者没有发送过的条目。据此提交会破坏 Leader Completeness',
+    'a follower acknowledges entries that this leader has not sent. A commit by that count would break Leader Completeness',
+  ],
   [`nobody leads${QUIET}`, '服务器和链路都正常，却有 $1 毫秒没有领导者'],
   [
     `a change of members does not end${QUIET}`,

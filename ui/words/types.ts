@@ -191,4 +191,10 @@ export type UiWord =
   | 'disobeyed'
   | 'departs'
   | 'concedes'
+  | 'undecided'
+  | 'takenOut'
+  | 'clearLog'
+  | 'startCluster'
+  | 'toRun'
+  | 'run'
   | 'stop';

@@ -11,6 +11,8 @@ import { Player } from '../../../ui/engine/player.ts';
 import type { TimedAct } from '../../../ui/engine/run.ts';
 import type { CoreClass } from '../../../ui/engine/server.ts';
 import { knownRun } from '../../../ui/engine/studio.ts';
+import { EN } from '../../../ui/words/en.ts';
+import { ZH } from '../../../ui/words/zh.ts';
 import { MUTANTS } from '../mutants/mutants.ts';
 import { plant } from '../mutants/plant.ts';
 
@@ -29,12 +31,32 @@ async function coreWithout(rule: string): Promise<CoreClass> {
 
 const rules = Object.values(BROKEN_RULES).flatMap(group => Object.keys(group));
 
+const LOSES = /^S\d loses entry \d+, which it has acknowledged/;
+const DIFFER = /^S\d acknowledges entry \d+ to S\d, although their logs differ/;
+/** Rules whose mistake would otherwise show only later, when a server stops. */
+const SAID: Readonly<Record<string, RegExp>> = {
+  'truncate-always': LOSES,
+  'ack-before-durable': LOSES,
+  'heartbeat-acks-unstable': LOSES,
+  'heartbeat-not-checked': DIFFER,
+  'conflict-kept': DIFFER,
+  'ack-whole-log': DIFFER,
+  'match-from-next': /^S\d counts entry \d+ for S\d, which has not acknowledged it/,
+  'next-sent-as-match': /^S\d stops for good, because S\d says that it has acknowledged/,
+  'old-vote-replies': /both lead term/,
+};
+
 test.each(rules)('%s: harm is found where the production core does none', async rule => {
   const core = await coreWithout(rule);
   let seeds = 0;
   const isOver = (hasFound: boolean) => hasFound || ++seeds > SEEDS_MAX;
   const found = hunt(rule, core, isOver, { ...hintOf(rule), ...knownRun(rule) });
-  expect(found?.step).toBeGreaterThan(0);
+  const { broken, failure } = new Player(found!.run, core).go(found!.step).steps.at(-1)!;
+  const said = failure?.replace('raft: assertion failed: ', '') ?? broken[0]!.message;
+  expect(ZH.remark(said)).toMatch(/\p{Script=Han}/u);
+  // An assertion alone would name no property.
+  if (failure !== null) expect(EN.remark(said)).toMatch(/Safety|Completeness/);
+  expect(said).toMatch(SAID[rule] ?? /^(?!.*stops for good)/);
 });
 
 test.each(BREAKS_PROPERTY)(

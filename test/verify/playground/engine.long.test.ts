@@ -2,11 +2,13 @@
 
 import { describe, expect, test } from 'vitest';
 import { Raft } from '../../../src/core/raft/raft.ts';
+import { Chaos } from '../../../ui/engine/chaos.ts';
+import { Cluster } from '../../../ui/engine/cluster.ts';
 import { concedes } from '../../../ui/engine/departures.ts';
 import type { Frame } from '../../../ui/engine/frame.ts';
 import { prepare } from '../../../ui/engine/lesson.ts';
 import { Player } from '../../../ui/engine/player.ts';
-import { type Settings, USUAL } from '../../../ui/engine/run.ts';
+import { type Settings, type TimedAct, USUAL } from '../../../ui/engine/run.ts';
 import { LESSONS } from '../../../ui/lessons/index.ts';
 import { publicLink } from '../../../ui/page/public-link.ts';
 import { EN } from '../../../ui/words/en.ts';
@@ -223,6 +225,38 @@ test('a snapshot stands in the place of the entries that it holds', () => {
   expect(atStop('snapshot', 7).servers.map(({ cells }) => cells.at(-1))).toEqual(
     Array(3).fill({ index: 6, term: 1, kind: 'command', text: 'z=5' }),
   );
+});
+
+test('after a repair no request waits, and each acknowledgement of the production core was true', () => {
+  const does = [
+    'put',
+    'puts',
+    'get',
+    'timeout',
+    'reboot',
+    'split',
+    'heal',
+    'drop',
+    'delay',
+    'snapshot',
+  ] as const;
+  for (let seed = 1; seed <= 60; seed++) {
+    const chaos = new Chaos('none', seed, { does, diskMs: 2 });
+    const acts: TimedAct[] = [];
+    const cluster = new Cluster({ settings: chaos.settings, acts }, Raft);
+    const step = () => expect(cluster.next()!.broken, `seed ${seed}`).toEqual([]);
+    while (cluster.n < 200) {
+      const after = cluster.n;
+      if (acts.length < 10)
+        acts.push(...chaos.after(after, cluster.leaders).map(act => ({ after, act })));
+      step();
+    }
+    acts.push({ after: cluster.n, act: { do: 'heal' } });
+    const end = cluster.frame().at + 1_400;
+    while (cluster.frame().at < end) step();
+    const states = cluster.frame().requests.map(({ state }) => state);
+    expect(states, `seed ${seed}`).not.toContain('waiting');
+  }
 });
 
 describe('going back', () => {

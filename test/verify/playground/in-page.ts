@@ -14,7 +14,7 @@ export const CUT_OFF = `() => {
 
 /** Runs in the page: the parts of a question, and of the picture that it is about, that are beyond the window. */
 const OUT_OF_SIGHT = `() => {
-  const floor = document.querySelector('.controls').getBoundingClientRect().top;
+  const floor = document.querySelector('footer').getBoundingClientRect().top;
   return ['.answers', '.logs table', '.server .body'].filter(name => {
     const { top, bottom } = document.querySelector(name).getBoundingClientRect();
     return top < 0 || bottom > floor + 1;
@@ -77,7 +77,7 @@ export function walkThrough(lessons: number): string {
 export function notVisible(selectors: readonly string[]): string {
   return `(async () => {
     await new Promise(resolve => setTimeout(resolve));
-    const controls = document.querySelector('.controls');
+    const controls = document.querySelector('footer');
     const isHidden = element => {
       const isAbove = controls !== null && !controls.contains(element);
       const floor = isAbove ? controls.getBoundingClientRect().top : innerHeight;

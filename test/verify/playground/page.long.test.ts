@@ -230,6 +230,7 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
   test('a link opens the same run of the same cluster at the same step in a fresh browser', async () => {
     const link = await visit('#lesson=sandbox', async page => {
       await page.selectOption('.founding select', '7');
+      await page.getByRole('button', { name: 'Start this cluster' }).click();
       await page.locator('.server').nth(6).waitFor();
       await page.getByRole('button', { name: 'Crash' }).click();
       await page.waitForSelector('.server.down');

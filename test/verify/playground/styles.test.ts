@@ -127,6 +127,53 @@ test.each(Object.entries(DOUBTFUL))('a faulty run is not green: %s', (_, log) =>
   expect(isSound(read(log))).toBe(false);
 });
 
+const ELECTED = '[0] became leader in term 1';
+
+test.each([
+  '[1] got heartbeat, now leader is 0, term 1',
+  '[1] term 1, now leader: S0',
+  '[1] switches to new leader 0 in term 1',
+  '[1] switch to new leader, term 1',
+  '[1] elected leader = 0, term 1',
+  "[1] now leader's term 1",
+  '[1] term 1 leader(0)',
+  '[1] term 1 leader -> 0',
+  '[1] 0 became leader in term 1',
+  '[1] knows 0 won the election, term 1',
+  '[1] term 1: candidate 0 is now leader',
+  '[1] heartbeat from 0, who is now leader, term 1',
+  '[1] heartbeat from 0, now leader, term 1',
+  '[1] voted for 0, it became leader in term 1',
+  '[1] someone else became leader in term 1',
+  '[1] sends reply back to leader, term 1',
+  '[1] follower -> leader: ok, term 1',
+  '[1] peer 0 state=Leader term=1',
+  '[1] heartbeat from 0 state=Leader term=1',
+  '[1] S0 got enough votes, became leader in term 1',
+  '[1] 得知 0 成为leader, term 1',
+  '[1] peer 0 has log [{1 7}]',
+  '[1] term 1, 2 voted for 0',
+])('a line that may be about another server is undecided: %s', line => {
+  const finding = read(ELECTED, line);
+  expect(finding).toMatchObject({ broken: null, cause: null, unclear: { line: 2 } });
+  expect(isSound(read(LEADS, line))).toBe(false);
+});
+
+test.each([
+  '[1] is now the leader, term 1',
+  '[1] term 1 becomes the new leader',
+  '[1] got vote from 2, became leader in term 1',
+  '[1] received 2 votes and becomes leader for term 1',
+  '[1] RequestVote reply from S2, converting to leader, term 1',
+  '[1] term 1: Candidate -> Leader',
+  '[1] changes state from candidate to leader in term 1',
+  '[1] S1 became leader in term 1, sends heartbeats to S0',
+  '[1] heartbeat to S0 term=1 role=leader',
+  '[1] timer fired, I am leader in term 1',
+])('a line that is about its own server is judged: %s', line => {
+  expect(read(ELECTED, line).broken?.text).toBe('S0 and S1 both lead term 1');
+});
+
 test.each(['1 x', 'Term:1 Command:x'])('a very long command is read: {%s…}', start => {
   const command = `${'x'.repeat(400_000)}${' '.repeat(400_000)}x`;
   expect(read(`S0 term=1 log=[{${start}${command}}]`)).toMatchObject({ steps: 1, unread: null });

@@ -89,7 +89,13 @@ describe.skipIf(path === null)('the playground', { timeout: PATIENCE_MS }, () =>
       await expectVisible('rule-list', '.tool details:first-of-type .answers :first-child');
       await page.getByText(EN.brokenGroups.members).click();
       await page.getByRole('button', { name: EN.broken['learners-counted'] }).click();
-      await expectVisible('broken-rule', '.verdict .broken', '.server .body', '.logs table');
+      await expectVisible(
+        'broken-rule',
+        '.taken-out',
+        '.verdict .broken',
+        '.server .body',
+        '.logs table',
+      );
     });
 
     test('explains Figure 3, and shows a run that breaks each property', async () => {
@@ -130,6 +136,7 @@ describe.skipIf(path === null)('the playground', { timeout: PATIENCE_MS }, () =>
     for (const [name, value] of Object.entries(chosen)) {
       const before = page.url();
       await page.selectOption(`select[name=${name}]`, value);
+      await page.getByRole('button', { name: EN.ui.startCluster }).click();
       await page.waitForURL(({ href }) => href !== before && href.includes('&run='));
     }
     await page.reload();

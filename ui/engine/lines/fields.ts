@@ -4,6 +4,7 @@
 import { eventsIn } from './events.ts';
 import { headOf } from './head.ts';
 import { before, type Field, LIST, type Part, partOf, ROLE } from './parts.ts';
+import { withoutOwnName, withSubjects } from './subject.ts';
 
 const IS = '"?(?: is| now| to| up to| from| at)* ?[:=[(]? ?"?';
 /** Of `0 -> 1` and `from 0 to 1`, the second number counts. */
@@ -61,13 +62,19 @@ export function partsOf(whole: string): Part[] {
   const bare = whole.replace(COMMANDS, hidden);
   const head = headOf(bare);
   const line = lineOf(bare, head);
-  const events = eventsIn(line.text);
-  const others = OTHERS.flatMap(([field, form]) => own(line.text, form).map(m => partOf(field, m)));
+  const server = head.find(({ field }) => field === 'server');
+  const told = withoutOwnName(line.text, server);
+  const sorted = (parts: readonly Part[]): Part[] => withSubjects(parts, told, server);
+  const events = sorted(eventsIn(told));
+  const others = sorted(
+    OTHERS.flatMap(([field, form]) => own(line.text, form).map(m => partOf(field, m))),
+  );
   const role = others.find(({ field }) => field === 'role');
-  const terms = termsIn(line, role, events.length > 0);
-  const all = [...events, ...others, ...head, ...terms, ...logIn(whole, line, role)];
-  all.push(...entriesIn(whole, line));
-  if (terms[0]?.field === 'term') all.push(...labelledRole(line, head));
+  const hasEvent = events.some(({ field }) => field !== 'unclear');
+  const terms = sorted(termsIn(line, role, hasEvent));
+  const all = [...events, ...others, ...head, ...terms];
+  all.push(...sorted([...logIn(whole, line, role), ...entriesIn(whole, line)]));
+  if (terms[0]?.field === 'term') all.push(...sorted(labelledRole(line, head)));
   return all.filter((part, i) => all.findIndex(({ field }) => field === part.field) === i);
 }
 

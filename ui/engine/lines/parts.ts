@@ -11,8 +11,11 @@ export const FIELDS = [
   'time',
 ] as const;
 
-/** `carried` is the term of a message, which says nothing of the server's own term. */
-export type Field = (typeof FIELDS)[number] | 'entry' | 'carried';
+/**
+ * `carried` is the term of a message, which says nothing of the server's own term.
+ * `unclear` may be about another server.
+ */
+export type Field = (typeof FIELDS)[number] | 'entry' | 'carried' | 'unclear';
 
 export interface Span {
   readonly from: number;

@@ -14,6 +14,7 @@ import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting, usageError } from '../terminal/report.ts';
 import { printable } from '../terminal/table.ts';
 import { parsePort } from '../terminal/values.ts';
+import { ELECTION_MS_MIN, parseElectionTimeout } from './election-timeout.ts';
 
 export interface RunFlags {
   readonly file: string;
@@ -23,6 +24,7 @@ export interface RunFlags {
   readonly dataDir?: string;
   readonly release?: string;
   readonly backup?: string;
+  readonly electionTimeout?: number;
   readonly startTimeout: number;
   readonly stopTimeout: number;
 }
@@ -85,8 +87,12 @@ function settingsOf(
     dataDir: flags.dataDir ?? variable(env, 'KONTIKI_DATA_DIR'),
     release: flags.release ?? variable(env, 'KONTIKI_RELEASE') ?? '',
     host: variable(env, 'HOST'),
-    port: flags.port ?? portIn(env, 'PORT') ?? PORT,
-    adminPort: portIn(env, 'KONTIKI_ADMIN_PORT'),
+    port: flags.port ?? parsedIn(env, 'PORT', parsePort) ?? PORT,
+    adminPort: parsedIn(env, 'KONTIKI_ADMIN_PORT', parsePort),
+    electionMs:
+      flags.electionTimeout ??
+      parsedIn(env, 'KONTIKI_ELECTION_TIMEOUT', parseElectionTimeout) ??
+      ELECTION_MS_MIN,
     tls: tlsOf(env),
   };
 }
@@ -99,10 +105,14 @@ function tlsOf(env: Environment): RunOptions['tls'] {
   return undefined;
 }
 
-function portIn(env: Environment, name: string): number | undefined {
+function parsedIn(
+  env: Environment,
+  name: string,
+  parse: (text: string) => number,
+): number | undefined {
   const text = variable(env, name);
   try {
-    return text === undefined ? undefined : parsePort(text);
+    return text === undefined ? undefined : parse(text);
   } catch (error) {
     throw usageError(`${name} is not valid: ${messageOf(error)}.`);
   }

@@ -518,6 +518,16 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       'Deploy a corrected release or the previous one, or restart the node to try again. The command shows why it has failed.',
     command: plain('kontiki status'),
   },
+  ROLLOUT_UNFINISHED: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'Too few nodes have the release of the application that may run, so requests wait if those fail.',
+    advice:
+      'That is normal during a rolling deploy. Otherwise finish the deploy, or restart those nodes with the previous release.',
+    command: plain('kontiki status'),
+  },
   FILE_SET_ASIDE: {
     only: 'library',
     severity: 'warning',

@@ -52,6 +52,7 @@ export type ProblemName =
   | 'ROLLBACK_MISSING'
   | 'APPLICATION_DOWN'
   | 'RELEASE_FAILED'
+  | 'ROLLOUT_UNFINISHED'
   | 'FILE_SET_ASIDE'
   | 'SIZE_MISMATCH'
   | 'JOB_FAILING'
@@ -126,6 +127,12 @@ export interface ApplicationStatus {
   /** The reason why it does not serve, in English; null while it does. */
   readonly waitsFor: string | null;
   readonly lastFailure: FailedStart | null;
+}
+
+/** The status as a launcher gives it to the verdict. */
+export interface ApplicationFacts extends ApplicationStatus {
+  /** The ids of the members whose release may run. Missing if that holds for all. */
+  readonly runsOn?: readonly number[];
 }
 
 /** A start that has failed, or a run that has ended by itself. `kontiki run` stores it as JSON. */

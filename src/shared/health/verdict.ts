@@ -32,7 +32,12 @@ const SENTENCES: Partial<Record<ProblemName, string>> = {
   LEASE_EXPIRED: 'Writes wait: the lease in the checkpoint store has expired.',
 };
 
-export function verdictOf(voters: readonly Voter[], found: readonly Problem[]): Verdict {
+/** @param canLoseMax A limit that does not come from the quorum. */
+export function verdictOf(
+  voters: readonly Voter[],
+  found: readonly Problem[],
+  canLoseMax = Infinity,
+): Verdict {
   const up = voters.filter(({ isUp }) => isUp).map(({ name }) => name);
   const stalled = found.filter(one => one.name === 'DISK_STALLED' && up.includes(one.subject));
   const writing = up.filter(name => stalled.every(({ subject }) => subject !== name));
@@ -41,7 +46,8 @@ export function verdictOf(voters: readonly Voter[], found: readonly Problem[]): 
     found.map(one => (spare < 0 && stalled.includes(one) ? { ...one, impact: 'impaired' } : one)),
   );
   const impact = problems[0]?.impact ?? 'none';
-  const canLose = impact === 'unavailable' ? 0 : Math.max(0, spare - cutOffCount(writing, found));
+  const usable = Math.min(spare - cutOffCount(writing, found), canLoseMax);
+  const canLose = impact === 'unavailable' ? 0 : Math.max(0, usable);
   const numbers = { voters: voters.length, votersUp: up.length, canLose };
   const verdict = { health: HEALTH[impact], ...numbers, problems };
   if (impact === 'impaired' || impact === 'unavailable')

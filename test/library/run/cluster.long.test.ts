@@ -60,6 +60,10 @@ describe('three launchers', { timeout: 180_000 }, () => {
       await member.stop();
       await member.start(release('v2', { MIGRATION, BOOT_MS: '1000' })).ready();
       inService.add(member);
+      if (member === first)
+        await expect
+          .poll(async () => (await member.admin(['status'])).out)
+          .toMatch(/^degraded\tcan-lose=0\t.*\tstep=It can run only on \S+ Restart the other/);
     }
     isDone = true;
     await Promise.all(clients);
@@ -122,10 +126,26 @@ describe('three launchers', { timeout: 180_000 }, () => {
     ).not.toBe(0);
     expect((await active.admin(['sql', 'SELECT * FROM counters'])).out).toBe('a\t5\n');
 
+    // The statement begins while the node is active, and gets the write lock only once it is cut off.
+    await active.call('eval', "db.exec('BEGIN IMMEDIATE')");
+    const { pid } = active.process;
+    const children = () => fs.readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1');
+    const [before, logged] = [children(), active.log.length];
+    const cutOff = active.admin(['sql', '--write', 'UPDATE counters SET value = 6']);
+    await until(
+      () => children() !== before,
+      () => active.log,
+    );
     cluster.isolate(active);
-    expect(
-      (await active.admin(['sql', '--write', 'UPDATE counters SET value = 6'])).code,
-    ).toBeOneOf([1, 6]);
+    await until(
+      () => active.log.slice(logged).split('PEER_LOST').length > 2,
+      () => active.log,
+    );
+    active.call('eval', "db.exec('COMMIT')").catch(() => {});
+    expect(await cutOff).toEqual({
+      code: 6,
+      out: expect.stringContaining('The statement has no result'),
+    });
     cluster.isolate(null);
     await cluster.active();
     expect(await standby.call('get', 'a')).toBeOneOf([5, 6]);

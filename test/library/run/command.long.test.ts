@@ -390,6 +390,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
       },
       'needs --release',
     ],
+    [{ env: { KONTIKI_ELECTION_TIMEOUT: '5000' } }, 'between 1s and 1m'],
     [{ ready: 'health' }, '--ready is'],
     [{ file: '.' }, 'is a folder'],
     [{ env: { KONTIKI_SQL_TOKEN: 'short' } }, 'at least 16'],

@@ -1,11 +1,13 @@
 // The rules of docs/internals/run.md that the launcher decides, in virtual time. command.long.test.ts has the others.
 
 import { hostname } from 'node:os';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { Gate } from '../../../src/library/run/launcher/gate.ts';
 import type { LocalRoute } from '../../../src/library/run/launcher/route.ts';
 import { Deposed, PageWriter, type Part } from '../../../src/library/run/state/page-writer.ts';
 import { RunState } from '../../../src/library/run/state/run-state.ts';
 import { database } from '../../../src/library/sqlite/index.ts';
+import { checkLinearizable, counterModel } from '../../../src/verify/check/index.ts';
 import { giveCrashHints } from '../../support/crash-hints.ts';
 import { type Machine, START_MS, VirtualLaunchers } from './virtual-launchers.ts';
 
@@ -175,6 +177,25 @@ describe('an epoch', () => {
     expect(world.starts).toHaveLength(1);
   });
 
+  test.each([
+    ['holds back', 'undefined', false],
+    ['would let pass, if it skipped the confirmation,', '1', true],
+  ])('the gate of a deposed node %s a stale read', async (_, answer, isPlanted) => {
+    if (isPlanted) vi.spyOn(Gate.prototype, 'arrive').mockReturnValue(-1);
+    await using world = await serving();
+    const first = world.active!;
+    const successor = () =>
+      world.machines.find(one => one !== first && launcherOf(one).route?.gate);
+    // A closed connection lets the others take over while the first node's lease still runs.
+    world.isolate(first, false);
+    await world.until(successor);
+    expect(await world.run(world.call(successor()!, 'add'))).toBe(2);
+    expect(launcherOf(first).route?.gate).toBeDefined();
+    expect(`${await world.run(world.call(first, 'get'))}`).toBe(answer);
+    const { verdict } = checkLinearizable(world.history, counterModel());
+    expect(verdict).toBe(isPlanted ? 'illegal' : 'legal');
+  });
+
   test('rule 9: the gate of a lost election never opens again', async () => {
     await using world = await serving();
     const first = world.active!;
@@ -187,6 +208,31 @@ describe('an epoch', () => {
     await world.serving();
     await expect(gate!.pass()).rejects.toThrow(Deposed);
   });
+
+  test('rule 9: a sole member keeps its epoch through a pause, also with a failed probe', async () => {
+    await using world = await serving(1);
+    const application = Object.assign(applicationOf(world.active!), { isHung: true, probes: 0 });
+    await world.until(() => application.probes > 0);
+    world.clock.skip(60_000);
+    await world.clock.advance(1000);
+    application.isHung = false;
+    await world.clock.advance(11_000);
+    expect([await counterOf(world), world.starts.length]).toEqual([1, 1]);
+  });
+
+  test.each([
+    [1000, 2],
+    [4000, 1],
+  ])(
+    'rule 9: with an election timeout of %i ms, a pause of 7 s leads to %i starts',
+    async (electionMs, starts) => {
+      await using world = await started(3, all => (all.electionMs = electionMs));
+      await world.serving();
+      world.clock.skip(7000);
+      await world.clock.advance(2000);
+      expect(world.starts).toHaveLength(starts);
+    },
+  );
 
   test('rule 10: the leadership follows the application, which an election does not restart', async () => {
     await using world = await serving();
@@ -269,6 +315,28 @@ describe('the succession', () => {
       expect([['v2'], ['v1', 'v2']]).toContainEqual(releases);
     },
   );
+
+  test('rule 13: the verdict counts only the nodes whose release may run', async () => {
+    await using world = await serving();
+    const [first, second] = world.standbys as [Machine, Machine];
+    const verdict = async () => {
+      await world.clock.advance(3000);
+      const { health, canLose, problems } = world.cluster.node(first.id).inspector.clusterReport();
+      return [health, canLose, problems.map(({ name, detail }) => `${name} ${detail}`)];
+    };
+    await world.deploy(first, 'v2');
+    expect(await verdict()).toEqual([
+      'degraded',
+      0,
+      [
+        expect.stringMatching(
+          /^ROLLOUT_UNFINISHED .* Restart the other nodes with the release "v2"/,
+        ),
+      ],
+    ]);
+    await world.deploy(second, 'v2');
+    expect(await verdict()).toEqual(['healthy', 1, []]);
+  });
 
   test('rule 13: a failed release stays unready and stops trying, until its node restarts', async () => {
     await using world = await serving();
@@ -383,8 +451,7 @@ describe("the user's file", () => {
       for (const machine of all.machines) machine.release = 'broken';
     });
     await world.until(() => world.starts.length > 0);
-    // The third stops first, because a launcher that starts without a quorum leaves its path blocked.
-    for (const machine of world.machines.toReversed()) await world.stop(machine);
+    for (const machine of world.machines) await world.stop(machine);
     const [first, second, third] = world.machines as [Machine, Machine, Machine];
     expect(third.disk.putUsersFile([41], world)).toBe(true);
     for (const machine of [first, second]) await world.start(machine, 'v1');
@@ -395,6 +462,16 @@ describe("the user's file", () => {
     ]);
     await world.start(third, 'v1');
     expect(await counterOf(world)).toBe(41);
+  });
+
+  test('rule 17: a launcher that stops without a quorum removes the folder at its path', async () => {
+    await using world = await serving();
+    const machine = world.standbys[0]!;
+    for (const one of world.machines) await world.kill(one);
+    await world.start(machine);
+    expect(machine.disk.isBlocked).toBe(true);
+    await world.stop(machine);
+    expect(machine.disk.isBlocked).toBe(false);
   });
 
   test('rule 14: different files make it wait until one is left', async () => {

@@ -43,6 +43,8 @@ export class VirtualLaunchers implements World {
   readonly log: string[] = [];
   readonly machines: Machine[];
   readonly cluster: DevCluster<SqliteDatabase>;
+  /** For the launchers that start from now on. */
+  electionMs = 1000;
   #calls = 0;
 
   constructor(seed: number, size = 3) {
@@ -102,6 +104,7 @@ export class VirtualLaunchers implements World {
       hasBackups,
       host: '',
       port: id,
+      electionMs: this.electionMs,
       startMs: START_MS,
       stopMs: STOP_MS,
       newKey,

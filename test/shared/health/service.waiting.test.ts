@@ -159,6 +159,7 @@ test('every problem is raised here, but for those of mixed-service.proof.test.ts
     'FILE_SET_ASIDE',
     'LINK_ONE_WAY',
     'RELEASE_FAILED',
+    'ROLLOUT_UNFINISHED',
     'SIZE_MISMATCH',
     'VERSIONS_MIXED',
   ]);

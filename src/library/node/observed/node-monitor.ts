@@ -15,7 +15,7 @@ import type { JobProblem } from '../../../shared/coordination/schedules/job-prob
 import type { ClusterFacts, KnownMember } from '../../../shared/health/cluster-report.ts';
 import { ClusterMonitor, type Counters, SAMPLE_MS } from '../../../shared/health/monitor.ts';
 import { makeProblem } from '../../../shared/health/problems.ts';
-import type { ApplicationStatus } from '../../../shared/health/report.ts';
+import type { ApplicationFacts } from '../../../shared/health/report.ts';
 import { groupedProblems } from './job-groups.ts';
 import type { Meter } from './meter.ts';
 
@@ -29,7 +29,7 @@ export interface MonitorParts {
   jobProblems(): readonly JobProblem[];
   serviceStatus(): ServiceStatus;
   /** Undefined unless the node belongs to `kontiki run`. */
-  application(): ApplicationStatus | undefined;
+  application(): ApplicationFacts | undefined;
 }
 
 /** The monitor checks at each sample, so a longer gap is a pause of the process. */

@@ -7,16 +7,18 @@ import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
 import type { Propose } from '../../../shared/coordination/host.ts';
 import { ELECTION_PREFIX, requestInfo } from '../../../shared/coordination/locks/lock-list.ts';
 import type { LockTable, QueuedRequest } from '../../../shared/coordination/locks/lock-table.ts';
-import type { ApplicationStatus } from '../../../shared/health/report.ts';
+import type { ApplicationFacts } from '../../../shared/health/report.ts';
 
 export interface Candidate extends Readonly<QueuedRequest> {
   readonly node: NodeId;
 }
 
 export interface HostedApplication {
-  readonly status: ApplicationStatus;
+  readonly status: ApplicationFacts;
   /** The problems of this node's launcher. */
   readonly problems: readonly LocalProblem[];
+  /** The launcher's election while no other node could win it, and otherwise null. */
+  readonly uncontested: string | null;
 }
 
 export class ApplicationPort {
@@ -43,6 +45,11 @@ export class ApplicationPort {
   async release(election: string, { id }: Candidate): Promise<void> {
     const order = { do: 'release', name: ELECTION_PREFIX + election, id } as const;
     await this.#propose({ kind: 'lock', order }, {});
+  }
+
+  isUncontested(lock: string): boolean {
+    const election = this.application?.uncontested ?? null;
+    return election !== null && lock === ELECTION_PREFIX + election;
   }
 
   isGone(node: NodeId): boolean {

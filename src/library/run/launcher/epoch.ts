@@ -29,6 +29,8 @@ export interface LauncherSettings {
   /** The address at which the other launchers reach this one's proxy. */
   readonly host: string;
   readonly port: number;
+  /** The election timeout of Raft. */
+  readonly electionMs: number;
   readonly startMs: number;
   /** Each of the three steps of a stop gets a third. */
   readonly stopMs: number;
@@ -66,8 +68,13 @@ const PROBE_EVERY_MS = 10_000;
 const START_PAUSE_SHARE = 1 / 4;
 const INSPECT_MS = 2000;
 const UNREADY_MS_MAX = 30_000;
-/** After the switch to WAL, the application has this long to answer again. */
-const RECHECK_MS = 10_000;
+/** After the switch to WAL, the application has this many leases to answer again. */
+const RECHECK_LEASES = 2;
+
+/** Longer than the election of a Raft leader, because a lost election restarts the application. */
+export function leaseMsOf({ electionMs }: LauncherSettings): number {
+  return 5 * electionMs;
+}
 
 class Stopped extends Error {}
 
@@ -155,7 +162,7 @@ export class Epoch {
     const changes = await application.attach(stored, signal);
     await this.#untilReady(
       application,
-      RECHECK_MS,
+      RECHECK_LEASES * leaseMsOf(settings),
       'the application is no longer ready now that its file is in WAL mode and open in the launcher. It must not set another journal_mode, or lock the file exclusively',
     );
     const gate = new Gate({ changes, writer, confirm: () => this.#confirm(), ended: this.#ended });
@@ -208,14 +215,21 @@ export class Epoch {
   /** Rule 9: ends the epoch if the application hangs. */
   async #watch(application: Application, { requests }: LocalRoute): Promise<void> {
     const { clock } = this.#parts;
-    const runningMs = () => clock.now() - application.suspendedMs;
+    let [awakeMs, seenAt] = [0, clock.now()];
+    // A late timer shows a pause of the launcher, which is not the application's fault.
+    const runningMs = (): number => {
+      const now = clock.now();
+      awakeMs += Math.min(now - seenAt, 2 * INSPECT_MS);
+      seenAt = now;
+      return awakeMs - application.suspendedMs;
+    };
     // Null unless a probe is open or has failed.
     let doubtedSince: number | null = null;
     const timer = every(clock, INSPECT_MS, () => {
       if (this.route === null) return;
       this.#recordAccess().catch(() => {});
-      if (doubtedSince !== null && application.hasReadMore(requests.all))
-        doubtedSince = runningMs();
+      const now = runningMs();
+      if (doubtedSince !== null && application.hasReadMore(requests.all)) doubtedSince = now;
     });
     onAbort(this.#ended.signal, () => timer.cancel());
     for (;;) {

@@ -103,6 +103,15 @@ export class FileKeeper {
     log('info', `${file.path} is a complete SQLite file again`);
   }
 
+  /** For a stop that can't wait for leave(). Rule 17: only the folder goes, and a file stays as it is. */
+  abandon(): void {
+    try {
+      this.#parts.file.unblock();
+    } catch (error) {
+      this.#parts.log('error', messageOf(error));
+    }
+  }
+
   /** Moves away a file that must not stay. Returns `block` if the path is now free. */
   async #clear(): Promise<FileAction> {
     const { node, state, file, log } = this.#parts;

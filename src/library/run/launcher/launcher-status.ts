@@ -3,9 +3,14 @@
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
-import type { ApplicationStatus } from '../../../shared/health/report.ts';
+import type { ApplicationFacts } from '../../../shared/health/report.ts';
 import type { Roster } from '../decisions/roster.ts';
-import { awaitedMembers, firstData, type SuccessionFacts } from '../decisions/succession.ts';
+import {
+  ableMembers,
+  awaitedMembers,
+  firstData,
+  type SuccessionFacts,
+} from '../decisions/succession.ts';
 import type { DatabaseFile } from './site.ts';
 
 type NameOf = (id: NodeId) => string;
@@ -16,11 +21,13 @@ export function statusOf(
   epoch: number,
   nameOf: NameOf,
   file: DatabaseFile,
-): ApplicationStatus {
+): ApplicationFacts {
   const { serving, release, failure } = facts.roster;
   const active = serving?.epoch === epoch ? nameOf(serving.node) : null;
   const waitsFor = active === null ? waitOf(facts, nameOf, file) : null;
-  return { active, release, waitsFor, lastFailure: failure };
+  const able = ableMembers(facts);
+  const limit = able.length < facts.members.length && { runsOn: able };
+  return { active, release, waitsFor, ...limit, lastFailure: failure };
 }
 
 function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: DatabaseFile): string {

@@ -6,7 +6,7 @@ import { messageOf } from '../../../core/base/errors.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import { unreachable } from '../../../core/raft/assert.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
-import type { ApplicationStatus } from '../../../shared/health/report.ts';
+import type { ApplicationFacts } from '../../../shared/health/report.ts';
 import { type Candidate, portOf } from '../../node/runtime/application-port.ts';
 import { EMPTY_ROSTER, failed, type Roster, registered, replacing } from '../decisions/roster.ts';
 import {
@@ -22,7 +22,7 @@ import {
 } from '../decisions/succession.ts';
 import { RunState, UnusableState } from '../state/run-state.ts';
 import { ElectionChores } from './election-chores.ts';
-import { ELECTION, Epoch, type EpochParts, type Outcome } from './epoch.ts';
+import { ELECTION, Epoch, type EpochParts, leaseMsOf, type Outcome } from './epoch.ts';
 import { FileChecks } from './file-checks.ts';
 import { FileKeeper } from './file-keeper.ts';
 import { problemsOf, statusOf } from './launcher-status.ts';
@@ -50,8 +50,6 @@ type State =
 
 const TICK_MS = 50;
 const REGISTER_RETRY_MS = 1000;
-/** Longer than the election of a Raft leader, because a lost election restarts the application. */
-const TTL_MS = 5000;
 
 export class Launcher implements Router {
   onTick: () => void = () => {};
@@ -118,7 +116,7 @@ export class Launcher implements Router {
     return isWilling && node.health().isReady && isProven(this.#facts()) && !this.#keepsCrashing;
   }
 
-  get status(): ApplicationStatus {
+  get status(): ApplicationFacts {
     const { node, site } = this.#parts;
     return statusOf(this.#facts(), this.epoch, portOf(node).nameOf, site.file);
   }
@@ -126,6 +124,11 @@ export class Launcher implements Router {
   get problems(): LocalProblem[] {
     const { node, site } = this.#parts;
     return problemsOf(this.#facts(), portOf(node).nameOf, site.file);
+  }
+
+  /** Rule 9: a sole member keeps its epoch through a pause. */
+  get uncontested(): string | null {
+    return this.#parts.node.members.list().length === 1 ? ELECTION : null;
   }
 
   /** Stops the application, and commits the file at `source` as one batch. Resolves to the path of the previous database. */
@@ -165,7 +168,7 @@ export class Launcher implements Router {
     // Without a quorum, the election can't be released.
     await waitAtMost(clock, settings.stopMs, Promise.all([ended, this.#checks.pending]));
     if (!this.#isRegistered || this.#state.kind === 'running' || this.#checks.pending !== null)
-      return;
+      return this.#keeper.abandon();
     this.#state = { kind: 'stopped' };
     await this.#keeper.leave(this.#isComplete).catch(error => log('error', messageOf(error)));
   }
@@ -287,7 +290,7 @@ export class Launcher implements Router {
       return won;
     };
     const ended = this.#parts.node
-      .elect(ELECTION, once, { ttlMs: TTL_MS, signal: withdraw.signal })
+      .elect(ELECTION, once, { ttlMs: leaseMsOf(this.#parts.settings), signal: withdraw.signal })
       .finally(() => won)
       .catch(() => {})
       .then(() => {
@@ -330,6 +333,6 @@ export class Launcher implements Router {
     const { release } = settings;
     const start = { ...failure, node: node.name, release, at: Math.floor(wallOf(clock)) };
     const change = state.change(failed(node.id, start, this.#isOnTrial), this.#stopping.signal);
-    await waitAtMost(clock, TTL_MS, change);
+    await waitAtMost(clock, leaseMsOf(settings), change);
   }
 }

@@ -31,6 +31,8 @@ export interface LockRequestHost {
   propose(command: LockCommand, timeoutMs: number): Promise<number>;
   /** Resolves to whether the lock request is still queued or granted. */
   renew(request: Renewable): Promise<boolean>;
+  /** As in Grantor. */
+  isUncontested?(name: string): boolean;
   /** Called when a release begins. */
   releasing?(): void;
   ended(id: string): void;
@@ -136,6 +138,7 @@ export class LockRequest {
         this.#host.releasing?.();
         return this.#dequeue().then(() => this.#host.ended(this.id));
       },
+      isUncontested: () => this.#host.isUncontested?.(this.name) === true,
       lostError: why => this.#lostError(why),
       changed: () => this.#wake(),
     };

@@ -27,7 +27,7 @@ import type { LockTable } from './lock-table.ts';
 import { OpenGrants } from './open-grants.ts';
 import { type RenewalParts, Renewals } from './renewals.ts';
 
-interface LocksParts extends RenewalParts, Pick<LockRequestHost, 'delay'> {
+interface LocksParts extends RenewalParts, Pick<LockRequestHost, 'delay' | 'isUncontested'> {
   readonly id: number;
   readonly random: Random;
   readonly table: LockTable;
@@ -245,6 +245,7 @@ export class Locks {
       nodeName: () => this.#parts.host(),
       propose: (order, timeoutMs) => propose({ kind: 'lock', order }, { timeoutMs }),
       renew: request => this.#renewals.renew(request),
+      isUncontested: name => this.#parts.isUncontested?.(name) === true,
       releasing: () => this.drain.changed(),
       ended: id => this.#requests.ended(id),
     };

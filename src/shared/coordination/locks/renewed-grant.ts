@@ -17,6 +17,8 @@ export interface Grantor {
   /** Releases the grant in the cluster. Never rejects. */
   release(ttlMs: number): Promise<void>;
   lostError(why: string): Error;
+  /** While true, only the cluster's answer ends the grant. That is safe if no other process can be granted it. */
+  isUncontested?(): boolean;
   /** Called when a renewal was answered or the grant has failed. */
   changed?(): void;
 }
@@ -40,7 +42,7 @@ export class RenewedGrant {
     this.#grantor = grantor;
     this.#inContext = contextOf(grantor.clock);
     this.#ttlMs = ttlMs;
-    this.#time = new LocalExpiry(grantor.clock, () => this.#expire());
+    this.#time = new LocalExpiry(grantor.clock, () => this.#timeIsOver());
   }
 
   /** The current time. Read it before sending the request, and pass it to granted(). */
@@ -89,7 +91,7 @@ export class RenewedGrant {
 
   /** Checks for expiry by reading the clock, because timers fire late after a pause of the process or its machine. */
   checkExpiry(): void {
-    if (this.#isHeld && !this.#hasEnded && this.#time.isOver) this.#expire();
+    if (this.#isHeld && !this.#hasEnded && this.#time.isOver) this.#timeIsOver();
   }
 
   check(): void {
@@ -152,6 +154,10 @@ export class RenewedGrant {
   #stopTimers(): void {
     this.#renewal?.cancel();
     this.#time.stopWatching();
+  }
+
+  #timeIsOver(): void {
+    if (!this.#grantor.isUncontested?.()) this.#expire();
   }
 
   #expire(): void {

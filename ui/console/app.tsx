@@ -13,6 +13,7 @@ import { clockTime, language, relative, switchLanguage, words } from './language
 import { Leases, Locks } from './locks.tsx';
 import { Confirmation, errorText, Outcome } from './parts.tsx';
 import { href, route } from './route.ts';
+import { droppingEdits } from './unsaved.ts';
 import type { Words } from './words/en.ts';
 
 type Tab = keyof Words['tabs'];
@@ -103,7 +104,7 @@ function Tools({ session }: { readonly session: Session | null }): JSX.Element {
       {session?.canAct === false && !session.needsSignIn && <span class="tag">{w.readOnly}</span>}
       {session?.user && <span class="soft">{visible(session.user)}</span>}
       {session?.user && hasToken() && (
-        <button type="button" onClick={() => setToken('')}>
+        <button type="button" onClick={droppingEdits(() => setToken(''))}>
           {w.signOut}
         </button>
       )}

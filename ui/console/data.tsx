@@ -9,6 +9,7 @@ import { KeyPanel, NewKey } from './key.tsx';
 import { clockTime, size, words } from './language.ts';
 import { Answer, errorText } from './parts.tsx';
 import { go, href, type Route, route } from './route.ts';
+import { droppingEdits } from './unsaved.ts';
 
 const LIST_MS = 3000;
 const CHANGES_MAX = 50;
@@ -31,7 +32,10 @@ export function DataPage({ session }: { readonly session: Session }): JSX.Elemen
         <div class="heading">
           <h2 id="keys">{w.keys}</h2>
           {session.canAct && (
-            <button type="button" onClick={() => setCreatingAt(route.value)}>
+            <button
+              type="button"
+              onClick={isCreating ? undefined : droppingEdits(() => setCreatingAt(route.value))}
+            >
               {w.newKey}
             </button>
           )}

@@ -18,6 +18,7 @@ import type { Space } from './data.tsx';
 import { size, words } from './language.ts';
 import { Answer, announce, confirmed, errorText, useAction } from './parts.tsx';
 import { go, href, route } from './route.ts';
+import { droppingEdits, useUnsaved } from './unsaved.ts';
 import { Difference, FormatChoice, isCut, Value } from './value.tsx';
 
 export function KeyPanel({
@@ -42,6 +43,10 @@ export function KeyPanel({
     await act('delete', { ...space, key: name, tag });
     return w.deleted;
   };
+  const showsKey = (to: URLSearchParams) =>
+    to.get('tab') === 'data' &&
+    to.get('key') === name &&
+    (to.get('map') ?? undefined) === space.map;
   const current = detail.data?.current ?? null;
   return (
     <section aria-labelledby="key">
@@ -53,7 +58,13 @@ export function KeyPanel({
       </div>
       <div class="key card">
         {editing !== null ? (
-          <Editor space={space} name={name} base={editing.base} onEnd={() => setEditing(null)} />
+          <Editor
+            space={space}
+            name={name}
+            base={editing.base}
+            staysAt={showsKey}
+            onEnd={() => setEditing(null)}
+          />
         ) : (
           <Answer of={detail}>
             {() => (
@@ -162,6 +173,7 @@ export function NewKey({
   const field = useRef<HTMLInputElement>(null);
   const w = words.value;
   useLayoutEffect(() => field.current?.focus(), []);
+  useUnsaved(name !== start);
   const end = (isSaved: boolean) => {
     onEnd();
     if (isSaved) go({ ...route.value, key: base64Of(name) });
@@ -213,18 +225,29 @@ interface EditorProps {
   readonly name: Base64;
   /** The version that is edited; null for a new key. */
   readonly base: KeyVersion | null;
+  /** Whether the editor stays open at this fragment of the URL. By default it closes at any other. */
+  staysAt?(fragment: URLSearchParams): boolean;
   onEnd(isSaved: boolean): void;
 }
 
-function Editor({ space, name, base, onEnd }: EditorProps): JSX.Element {
+/** A save that was refused, because the key was not as expected. */
+interface Conflict {
+  readonly name: Base64;
+  readonly kind: 'changed' | 'exists' | 'deleted';
+  readonly current: KeyVersion | null;
+}
+
+function Editor({ space, name, base, staysAt, onEnd }: EditorProps): JSX.Element {
   const isMap = space.map !== undefined;
   const [draft, setDraft] = useState(() => draftOf(base?.value ?? '', isMap));
-  const [found, setFound] = useState<{ name: Base64; current: KeyVersion | null } | null>(null);
+  const [found, setFound] = useState<Conflict | null>(null);
   const field = useRef<HTMLTextAreaElement>(null);
   const perform = useAction();
   const w = words.value;
   useLayoutEffect(() => field.current?.focus(), []);
   const value = valueOfDraft(draft);
+  const [opened] = useState(value);
+  useUnsaved(value !== opened, staysAt);
   const conflict = found?.name === name ? found : null;
 
   const save = async (expected: KeyVersion | null) => {
@@ -233,7 +256,9 @@ function Editor({ space, name, base, onEnd }: EditorProps): JSX.Element {
       await act('put', { ...space, key: name, value, tag: expected?.tag ?? null });
     } catch (error) {
       if ((error as CallError).code !== 'CONFLICT') throw error;
-      setFound({ name, current: (await read('key', { ...space, key: name })).current });
+      const { current } = await read('key', { ...space, key: name });
+      const kind = current === null ? 'deleted' : base === null ? 'exists' : 'changed';
+      setFound({ name, kind, current });
       return null;
     }
     onEnd(true);
@@ -266,9 +291,11 @@ function Editor({ space, name, base, onEnd }: EditorProps): JSX.Element {
       {conflict !== null && (
         <>
           <p class="notice" role="alert">
-            {w.conflict}
+            {w.conflict[conflict.kind]}
           </p>
-          <Difference before={conflict.current?.value ?? ''} after={value ?? ''} />
+          {conflict.current !== null && (
+            <Difference before={conflict.current.value} after={value ?? ''} />
+          )}
         </>
       )}
       <div class="buttons">
@@ -282,7 +309,7 @@ function Editor({ space, name, base, onEnd }: EditorProps): JSX.Element {
             {w.save}
           </button>
         )}
-        <button key="discard" type="button" onClick={() => onEnd(false)}>
+        <button key="discard" type="button" onClick={droppingEdits(() => onEnd(false))}>
           {w.discard}
         </button>
         {conflict !== null && (
@@ -292,7 +319,7 @@ function Editor({ space, name, base, onEnd }: EditorProps): JSX.Element {
             class="danger"
             onClick={() => perform(() => save(conflict.current))}
           >
-            {w.overwrite}
+            {conflict.current === null ? w.recreate : w.overwrite}
           </button>
         )}
       </div>

@@ -1,6 +1,7 @@
 // The current view, kept in the URL's fragment so that it can be linked and the back button works.
 
 import { signal } from '@preact/signals';
+import { mayDropEdits } from './unsaved.ts';
 
 const FIELDS = ['tab', 'map', 'prefix', 'flat', 'search', 'filter', 'after', 'key'] as const;
 
@@ -12,8 +13,9 @@ function parse(): Route {
 }
 
 export const route = signal(parse());
-addEventListener('hashchange', () => {
-  route.value = parse();
+addEventListener('hashchange', async () => {
+  if (await mayDropEdits(new URLSearchParams(location.hash.slice(1)))) route.value = parse();
+  else history.pushState(null, '', href(route.value));
 });
 
 export function href(to: Route): string {

@@ -2,6 +2,8 @@
 
 import { expect, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';
+import { en } from '../../../ui/console/words/en.ts';
+import { zh } from '../../../ui/console/words/zh.ts';
 import { addUser, type Door, must } from '../../support/json-calls.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 import { RelayedMembers } from '../../support/relayed-members.ts';
@@ -62,6 +64,77 @@ test.runIf(hasBrowser)(
     await press(page, 'Delete', 'dialog');
     await shows(page, '.key', 'This key does not exist.');
     await shows(page, '.changes', 'deleted');
+  },
+  300_000,
+);
+
+test.runIf(hasBrowser).each([
+  { w: en, options: { locale: 'en-US' } },
+  { w: zh, options: { locale: 'zh-CN', ...PHONE } },
+])(
+  'a key that exists or was deleted is named, and an unsaved edit is dropped only on request: $options.locale',
+  async ({ w, options }) => {
+    await using cluster = await ProcessCluster.start({ size: 1, flags: ['--ui-actions'] });
+    await using client = new EtcdClient({ endpoints: cluster.endpoints, deadlineMs: 60_000 });
+    const stored = async (key: string) => Buffer.from((await client.get(key))!.value).toString();
+    await client.put('first', 'old');
+    await client.put('second', 'other');
+    const page = await open(`${cluster.member(0).clientUrl}/ui#tab=data`, options);
+    const asksAtUnload = () =>
+      page.evaluate(`!dispatchEvent(new Event('beforeunload', { cancelable: true }))`);
+    const answer = async (button: string) => {
+      await shows(page, 'dialog', w.confirmDiscard);
+      await press(page, button, 'dialog');
+      await page.locator('dialog').waitFor({ state: 'detached' });
+    };
+
+    await press(page, w.newKey);
+    await page.locator('.key input').fill('first');
+    expect(await asksAtUnload()).toBe(true);
+    await page.locator('textarea').fill('mine');
+    await press(page, w.save);
+    await shows(page, '.key', w.conflict.exists, '- old', '+ mine');
+    expect(await stored('first')).toBe('old');
+    await press(page, w.discard);
+    await answer(w.discard);
+
+    await follow(page, /^first/);
+    await press(page, w.edit);
+    expect(await asksAtUnload()).toBe(false);
+    await page.locator('textarea').fill('draft');
+    const address = page.url();
+    const waysOut: (() => Promise<unknown>)[] = [
+      () => page.goBack(),
+      () => follow(page, w.tabs.cluster),
+      () => follow(page, w.dismiss),
+      () => press(page, w.discard),
+    ];
+    // A phone hides the list while a key is open.
+    if (w === en)
+      waysOut.push(
+        () => follow(page, /^second/),
+        () => press(page, w.newKey),
+      );
+    for (const leave of waysOut) {
+      await leave();
+      await answer(w.back);
+      expect([await page.locator('textarea').inputValue(), page.url()]).toEqual(['draft', address]);
+    }
+
+    await client.delete('first');
+    await press(page, w.save);
+    await shows(page, '.key', w.conflict.deleted);
+    await expectAccessible(page);
+    await press(page, w.recreate);
+    await shows(page, '.value', 'draft');
+    expect([await stored('first'), await asksAtUnload()]).toEqual(['draft', false]);
+
+    await press(page, w.edit);
+    await page.locator('textarea').fill('dropped');
+    await follow(page, w.tabs.cluster);
+    await answer(w.discard);
+    await page.locator('textarea').waitFor({ state: 'detached' });
+    expect(page.url()).toContain('tab=cluster');
   },
   300_000,
 );
@@ -187,6 +260,10 @@ test.runIf(hasBrowser)(
     await press(page, 'Save');
     await shows(page, '.outcome', 'Close');
     expect(await page.locator('.outcome').textContent()).toContain('may or may not have taken');
+    expect(await page.locator('textarea').inputValue()).toBe('a long draft');
+
+    await press(page, 'Sign out');
+    await press(page, 'Back', 'dialog');
     expect(await page.locator('textarea').inputValue()).toBe('a long draft');
 
     await expireToken();

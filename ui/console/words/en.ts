@@ -203,8 +203,15 @@ export const en = {
   deleted: 'The key is deleted.',
   notHex: 'Write each byte as two hexadecimal digits.',
   notText: 'These bytes are not plain text.',
-  conflict:
-    'The key has changed since you began to edit. Nothing is saved. Your version would change the current one like this:',
+  conflict: {
+    changed:
+      'The key has changed since you began to edit. Nothing is saved. Your version would change the current one like this:',
+    exists:
+      'This key exists already. Nothing is saved. Your version would change its value like this:',
+    deleted: 'The key was deleted since you began to edit. Nothing is saved.',
+  },
+  recreate: 'Create it again',
+  confirmDiscard: 'Your edit is not saved. Discard it?',
   overwrite: 'Replace the current value',
   unchanged: 'The value is the same.',
   tooDifferent: 'The values differ too much to compare them.',

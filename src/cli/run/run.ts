@@ -15,6 +15,7 @@ import { CliError, reporting, usageError } from '../terminal/report.ts';
 import { printable } from '../terminal/table.ts';
 import { parsePort } from '../terminal/values.ts';
 import { ELECTION_MS_MIN, parseElectionTimeout } from './election-timeout.ts';
+import { runUnderInit } from './under-init.ts';
 
 export interface RunFlags {
   readonly file: string;
@@ -44,6 +45,7 @@ const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
 const DUPLICATE_MS = 1000;
 
 export function run(this: CliContext, flags: RunFlags, ...command: string[]): Promise<void> {
+  runUnderInit();
   const { env, stderr } = this.process;
   const print = (text: string): void => void stderr.write(`kontiki: ${text}\n`);
   const logger: Logger = { info: print, warn: print, error: print };

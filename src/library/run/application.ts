@@ -17,6 +17,8 @@ import { ProcessGroup } from './process/process-group.ts';
 import { listeningPortsOf } from './process/process-list.ts';
 import { type Answer, ask, freePort, LOOPBACK, type ReadyRequest } from './process/ready-check.ts';
 import { UploadWatch } from './process/upload-watch.ts';
+import { KEEP_LOCKS, lostLocksText } from './wal/lock-guard.ts';
+import { LockWatch } from './wal/lock-watch.ts';
 import { limitWal } from './wal/wal-limits.ts';
 import { WalReader } from './wal/wal-reader.ts';
 
@@ -43,6 +45,7 @@ const OTHER_STATE_MS = 30_000;
 export class LocalApplication implements Application {
   host: string = LOOPBACK[0];
   hasListened = false;
+  mustRestart = false;
   readonly port: number;
   readonly exited: Promise<Exit>;
   readonly #parts: ApplicationParts;
@@ -50,6 +53,7 @@ export class LocalApplication implements Application {
   readonly #uploads: UploadWatch;
   readonly #timers: NodeJS.Timeout[];
   #reader: WalReader | null = null;
+  #hasWarnedOfLocks = false;
   #otherPorts = { ports: [] as number[], at: performance.now() };
 
   private constructor(parts: ApplicationParts, port: number) {
@@ -103,7 +107,7 @@ export class LocalApplication implements Application {
       throw this.#unusedError();
     const reader = await this.#openReader(stored, signal);
     this.#reader = reader;
-    void limitWal(reader, this.#group);
+    void limitWal(reader, this.#group, (pid, mustRestart) => this.#lostLocks(pid, mustRestart));
     const check = () => otherState.check(this.#group.processes);
     this.#timers.push(setInterval(check, OTHER_STATE_MS));
     check();
@@ -127,6 +131,23 @@ export class LocalApplication implements Application {
     this.#parts.file.stillOwns();
   }
 
+  /** Rule 18. */
+  #lostLocks(pid: number, mustRestart: boolean): void {
+    const { log } = this.#parts;
+    if (!this.#hasWarnedOfLocks)
+      log(
+        'warn',
+        `${lostLocksText(pid)}. To keep its reads right, the WAL now grows until the launcher restarts the application. ${KEEP_LOCKS}`,
+      );
+    if (mustRestart && !this.mustRestart)
+      log(
+        'warn',
+        'the application is restarted, because its WAL is large and it has lost its locks',
+      );
+    this.#hasWarnedOfLocks = true;
+    this.mustRestart ||= mustRestart;
+  }
+
   /** Throws if the launcher can't follow the file. */
   #checkFile(stored: StoredFile): void {
     const { path } = this.#parts.file;
@@ -145,10 +166,11 @@ export class LocalApplication implements Application {
 
   async #openReader(stored: StoredFile, signal: AbortSignal): Promise<WalReader> {
     const { path, spillPath, writtenAtMs } = this.#parts.file;
+    const locks = new LockWatch(path, () => this.#group.processes);
     for (const until = performance.now() + BUSY_MS_MAX; ; await pause(BUSY_RETRY_MS)) {
       signal.throwIfAborted();
       try {
-        return new WalReader({ path, spillPath, stored, writtenAtMs });
+        return new WalReader({ path, spillPath, stored, writtenAtMs, locks });
       } catch (error) {
         if (!isBusy(error)) throw error;
         if (performance.now() > until) throw lockedError(path);

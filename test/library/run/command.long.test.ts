@@ -127,6 +127,47 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(keptBy(member, 'found').map(path => query(path, COUNTER))).toContain(3);
   });
 
+  test('rule 18: a read stays right after the application has closed its -shm file, until a large WAL restarts it', async () => {
+    await using cluster = await lone({ env: { SET_UP: 'PRAGMA synchronous = OFF' } });
+    await cluster.startAll();
+    const { member } = cluster;
+    const report = `
+      db.exec(\`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200)
+        INSERT INTO notes SELECT zeroblob(3000) FROM n; PRAGMA wal_checkpoint(TRUNCATE)\`);
+      const reader = new db.constructor(process.env.DB);
+      const rows = reader.prepare('SELECT length(text) AS n FROM notes').iterate();
+      rows.next();
+      fs.readFileSync(process.env.DB + '-shm');
+      for (let i = 0; i < 10; i++) db.exec('UPDATE notes SET text = randomblob(2900)');
+      globalThis.finish = () => [...new Set(rows.map(({ n }) => n))];`;
+    await member.call('eval', report);
+    await member.logs('has lost its SQLite locks');
+    expect(await member.call('eval', 'return finish()')).toEqual([3000]);
+
+    const pid = await member.call('pid');
+    const fill =
+      "for (let i = 0; i < 170; i++) db.exec('UPDATE notes SET text = randomblob(2900)')";
+    await member.call('eval', fill);
+    await until(
+      () => !isAlive(pid),
+      () => member.log,
+    );
+    expect(await member.call('sql', 'SELECT count(*) AS n FROM notes')).toEqual([{ n: 200 }]);
+    expect(member.log).not.toContain('the run has ended');
+  });
+
+  test('rule 11: the death of the launcher kills a server in another session, without the mark in its environment', async () => {
+    const script = 'exec setsid --fork --wait env -u _KONTIKI_START "$0" --no-warnings "$1"';
+    await using cluster = await lone({ command: ['sh', '-c', script, process.execPath, APP] });
+    await cluster.startAll();
+    const pid = await cluster.member.call('pid');
+    cluster.member.process.kill('SIGKILL');
+    await until(
+      () => !isAlive(pid),
+      () => 'the server has outlived its launcher',
+    );
+  });
+
   test('the file keeps its mode on every node, also after a chmod', async () => {
     await using cluster = await Launchers.create(3);
     for (const { folder } of cluster.members) fs.chmodSync(folder, 0o777);

@@ -17,6 +17,8 @@ const WAIT_MS = 60_000;
 export interface Start {
   /** The `kontiki` command of another build. */
   readonly cli?: string;
+  /** A command that runs the launcher. */
+  readonly before?: readonly string[];
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly command?: readonly string[];
@@ -106,7 +108,8 @@ export class Member {
       `${start.port ?? this.port}`,
     ];
     const node = ['--import', join(import.meta.dirname, 'partition.mjs'), start.cli ?? CLI];
-    const child = spawn(process.execPath, [...node, 'run', ...own, ...flags, '--', ...command], {
+    const [program, ...args] = [...(start.before ?? []), process.execPath, ...node];
+    const child = spawn(program!, [...args, 'run', ...own, ...flags, '--', ...command], {
       ...{ env, cwd },
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     });

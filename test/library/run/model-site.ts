@@ -175,6 +175,7 @@ export class ModelApplication implements Application {
   isRunning = true;
   isHung = false;
   hasListened = false;
+  mustRestart = false;
   isReadingUpload = false;
   /** Set to make it give this status, whether it is ready or not. */
   status: number | null = null;

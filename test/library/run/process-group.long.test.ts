@@ -1,5 +1,7 @@
-// A process whose main thread has ended. Linux shows it as a zombie without files, although its other threads run.
+// Processes that are easy to miss: those in other groups, orphans, and one whose main thread has ended. Linux shows that one
+// as a zombie without files, although its other threads run.
 
+import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -7,7 +9,7 @@ import { ProcessGroup } from '../../../src/library/run/process/process-group.ts'
 import { HAS_PROCESS_LIST, userOf } from '../../../src/library/run/process/process-list.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { hasProgram } from '../../support/requirements.ts';
-import { isAlive, until } from './launchers.ts';
+import { APP, isAlive, Launchers, until } from './launchers.ts';
 
 /** Any process with threads can pass through this state as it ends. This one stays in it, with a file open that has its id. */
 const WITHOUT_MAIN_THREAD = `import ctypes, os, signal, sys, threading, time
@@ -54,3 +56,61 @@ describe.runIf(canRun)('a thread that outlives the main thread', { timeout: 120_
     expect(userOf(path)).toBe(pid);
   });
 });
+
+describe.runIf(canRun)('a server in its own process group', { timeout: 120_000 }, () => {
+  /** Writes its id, and a line for each SIGTERM. It ends a little after the first. */
+  const SERVER = `trap 'echo term >>"$0"; n=\${n:-5}' TERM; echo $$ >>"$0"
+    while [ "$n" != 0 ]; do sleep 0.05; n=\${n:+$((n - 1))}; done 2>/dev/null`;
+  const FORWARDING = 'setsid "$@" & trap "kill $!" TERM; wait; wait';
+
+  test.each([
+    ['a wrapper that passes no signal on', ['setsid', '--fork', '--wait']],
+    ['a supervisor that does', ['sh', '-c', FORWARDING, 'sh']],
+    ['no parent', ['setsid', '--fork']],
+  ])('rules 8 and 11: with %s, it is suspended, and gets one SIGTERM', async (_, wrapper) => {
+    const folder = temporaryDirectory();
+    onTestFinished(() => removeDirectory(folder));
+    const path = join(folder, 'lines');
+    fs.writeFileSync(path, '');
+    const lines = () => fs.readFileSync(path, 'latin1').split('\n').slice(0, -1);
+    const group = new ProcessGroup([...wrapper, 'bash', '-c', SERVER, path], process.env);
+    onTestFinished(() => group.kill());
+    const pid = await until(
+      () => lines()[0],
+      () => 'the server has not started',
+    );
+    const stat = () => fs.readFileSync(`/proc/${pid}/stat`, 'latin1');
+    await group.whileSuspended(async () => void (await until(() => stat().includes(') T '), stat)));
+    expect([await group.stop(60_000), lines()]).toEqual([true, [pid, 'term']]);
+  });
+});
+
+const NAMESPACE = ['--user', '--map-root-user', '--pid', '--kill-child', '--mount-proc'];
+const hasNamespaces = spawnSync('unshare', [...NAMESPACE, 'true']).status === 0;
+
+test.runIf(hasNamespaces)(
+  'as process 1, a launcher leaves no zombies, and keeps its variables, signals and exit code',
+  { timeout: 120_000 },
+  async () => {
+    await using cluster = await Launchers.create(1);
+    const member = cluster.members[0]!.start({
+      before: ['unshare', ...NAMESPACE],
+      command: [process.execPath, '--no-warnings', APP],
+      env: { 'a.b': 'c' },
+    });
+    await member.ready();
+    const orphan = await member.call(
+      'eval',
+      "return Number(process.getBuiltinModule('child_process').execSync('sleep 0.2 >&- 2>&- & echo $!'))",
+    );
+    await expect
+      .poll(() => member.call('eval', `return fs.existsSync('/proc/${orphan}')`))
+      .toBe(false);
+    expect((await member.call('env'))['a.b']).toBe('c');
+    await member.call('eval', 'setTimeout(() => process.kill(1), 100)');
+    expect([await member.exited, member.log]).toEqual([
+      0,
+      expect.stringContaining('complete SQLite file again'),
+    ]);
+  },
+);

@@ -234,6 +234,16 @@ describe('an epoch', () => {
     },
   );
 
+  test('rule 18: an application that must restart ends in order, and has not failed', async () => {
+    await using world = await serving(1);
+    Object.assign(applicationOf(world.active!), { mustRestart: true, lastWrites: 1 });
+    await world.until(() => world.starts.length === 2, 3000);
+    expect([await counterOf(world), launcherOf(world.active!).status.lastFailure]).toEqual([
+      2,
+      null,
+    ]);
+  });
+
   test('rule 10: the leadership follows the application, which an election does not restart', async () => {
     await using world = await serving();
     const node = world.cluster.node(world.active!.id);

@@ -296,6 +296,17 @@ describe('the reader of the WAL', () => {
     await expect(copy.update()).rejects.toThrow(text);
   });
 
+  test('rule 9: it notices a valid database that overwrites the file just after the WAL has begun again', async () => {
+    const [path, other] = [newFile(), newFile()];
+    const { reader } = new Copy(path);
+    await execute(path, "db.exec('INSERT INTO t VALUES (1, 1)')");
+    await reader.checkpoint();
+    expect(reader.walBytes).toBe(0);
+    const overwrite = `require('node:fs').copyFileSync(${JSON.stringify(other)}, process.argv[1])`;
+    await execute(path, `db.exec('INSERT INTO t VALUES (2, 2)'); ${overwrite}`);
+    expect(() => reader.hasChanges).toThrow('was overwritten');
+  });
+
   test.each(['the check of its time', 'SQLite, after that check', 'SQLite alone'])(
     'rule 9: an overwritten file gets the same advice if it is found by %s',
     async finder => {

@@ -227,6 +227,7 @@ export class Epoch {
     let doubtedSince: number | null = null;
     const timer = every(clock, INSPECT_MS, () => {
       if (this.route === null) return;
+      if (application.mustRestart) this.stop();
       this.#recordAccess().catch(() => {});
       const now = runningMs();
       if (doubtedSince !== null && application.hasReadMore(requests.all)) doubtedSince = now;

@@ -72,6 +72,8 @@ export interface Application {
   readonly suspendedMs: number;
   /** Whether a probe has reached it. */
   readonly hasListened: boolean;
+  /** Rule 18: it can't go on for much longer, and needs an orderly end. */
+  readonly mustRestart: boolean;
   /** Resolves to null if the ready path answers 2xx. */
   probe(): Promise<Unready | null>;
   /** Whether it has read more of one of these requests' bodies since the previous call. */

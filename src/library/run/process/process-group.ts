@@ -1,24 +1,37 @@
-// The application's processes. They form a group, because `npm` and `sh` end before the server that they have started.
+// The application's processes. They begin as one group, because `npm` and `sh` end before the server that they have
+// started. On Linux, the groups that they form later get the same signals.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { hasCode } from '../../../core/base/files.ts';
 import type { Exit } from '../launcher/site.ts';
-import { HAS_PROCESS_LIST, processesOf, processesWith } from './process-list.ts';
+import { ProcessFamily, type Relative, topGroupsOf } from './process-family.ts';
+import { HAS_PROCESS_LIST } from './process-list.ts';
 
 const POLL_MS = 10;
+const SEARCH_MS = 1000;
 /** A process that waits for a disk ends only when that wait does. */
 const KILL_MS = 5000;
 /** A variable by which a daemon is found, which has left the group. */
 const MARK = '_KONTIKI_START';
-/** Reads the group's id, and kills the group when its input closes, which the launcher's death does. */
-const WATCHDOG = 'read -r id || exit; read -r _; kill -s KILL -- "-$id"; sleep 0.1; touch -c "$0"';
+/**
+ * Reads lists of groups. When its input closes, which the launcher's death does, it kills those of the last list, and then
+ * the marked processes that are newer than that list.
+ */
+const WATCHDOG = `read -r groups || exit
+while read -r next; do groups=$next; done
+for id in $groups; do kill -s KILL -- "-$id"; done
+for file in $(grep -ls "$1" /proc/[0-9]*/environ); do id=\${file#/proc/}; kill -s KILL "\${id%/*}"; done
+sleep 0.1; touch -c "$0"`;
 
 export class ProcessGroup {
   readonly exited: Promise<Exit>;
   readonly #watchdog: ChildProcess;
-  readonly #mark = randomUUID();
+  readonly #family: ProcessFamily;
+  readonly #timer: NodeJS.Timeout;
+  /** The last list that the watchdog has got. */
+  #watched = '';
   /** Undefined once the group has ended, because its id can then be used again. */
   #id: number | undefined;
   #suspendedAt: number | null = null;
@@ -28,17 +41,20 @@ export class ProcessGroup {
   /** @param touched A file that gets the time of the group's end, if the launcher dies. */
   constructor([program, ...args]: readonly string[], env: NodeJS.ProcessEnv, touched = '') {
     const stdio: ['pipe', 'ignore', 'ignore'] = ['pipe', 'ignore', 'ignore'];
-    this.#watchdog = spawn('/bin/sh', ['-c', WATCHDOG, touched], {
+    const mark = randomUUID();
+    this.#watchdog = spawn('/bin/sh', ['-c', WATCHDOG, touched, `${MARK}=${mark}`], {
       stdio,
       detached: true,
       env: {},
     });
     // An image without a shell has no watchdog. Its container ends with the launcher.
     this.#watchdog.on('error', () => {}).stdin?.on('error', () => {});
-    const marked = { ...env, [MARK]: this.#mark };
+    const marked = { ...env, [MARK]: mark };
     const child = spawn(program!, args, { env: marked, stdio: ['ignore', 1, 2], detached: true });
     this.#id = child.pid;
-    if (child.pid !== undefined) this.#watchdog.stdin?.write(`${child.pid}\n`);
+    this.#family = new ProcessFamily(child.pid ?? -1, `${MARK}=${mark}`);
+    this.#watch(child.pid === undefined ? [] : [child.pid]);
+    this.#timer = setInterval(() => this.#find(), SEARCH_MS).unref();
     this.exited = new Promise(resolve => {
       child.on('error', error => {
         const why = hasCode(error, 'ENOENT') ? 'there is no such program' : error.message;
@@ -62,7 +78,7 @@ export class ProcessGroup {
 
   /** Empty unless the system has a list of processes. */
   get processes(): number[] {
-    return this.#id === undefined ? [] : processesOf(this.#id);
+    return HAS_PROCESS_LIST ? this.#find().map(({ pid }) => pid) : [];
   }
 
   get suspendedMs(): number {
@@ -73,11 +89,12 @@ export class ProcessGroup {
   async whileSuspended(work: () => Promise<void>): Promise<void> {
     if (this.#isStopping) return work();
     this.#suspendedAt = performance.now();
-    this.#signal('SIGSTOP');
+    const groups = groupsOf(this.#find());
+    signal(groups, 'SIGSTOP');
     try {
       await work();
     } finally {
-      this.#signal('SIGCONT');
+      signal(groups, 'SIGCONT');
       this.#suspendedMs = this.suspendedMs;
       this.#suspendedAt = null;
     }
@@ -86,46 +103,59 @@ export class ProcessGroup {
   /** Resolves to false if processes had to be killed. */
   async stop(graceMs: number): Promise<boolean> {
     this.#isStopping = true;
-    this.#signal('SIGTERM');
-    this.#signal('SIGCONT');
-    const hasEnded = await this.#ended(graceMs);
+    const asked = new Set<number>();
+    const hasEnded = await this.#ended(graceMs, family => {
+      // A second SIGTERM often ends a server at once, so a supervised one gets ours only if it outlives its supervisor.
+      const groups = topGroupsOf(family).filter(group => !asked.has(group));
+      for (const group of groups) asked.add(group);
+      signal(groups, 'SIGTERM');
+      if (groups.length > 0) signal(groupsOf(family), 'SIGCONT');
+    });
     await this.kill();
     return hasEnded;
   }
 
   async kill(): Promise<void> {
-    this.#signal('SIGKILL');
-    await this.#ended(KILL_MS);
+    // A search can miss a process that begins while its parent ends.
+    if (this.#id !== undefined) send(-this.#id, 'SIGKILL');
+    await this.#ended(KILL_MS, family => signal(groupsOf(family), 'SIGKILL'));
     this.#id = undefined;
-    await this.#killDaemons();
+    clearInterval(this.#timer);
     this.#watchdog.kill('SIGKILL');
   }
 
-  async #killDaemons(): Promise<void> {
-    for (
-      const until = performance.now() + KILL_MS;
-      performance.now() < until;
-      await pause(POLL_MS)
-    ) {
-      const daemons = processesWith(`${MARK}=${this.#mark}`);
-      if (daemons.length === 0) return;
-      for (const pid of daemons) send(pid, 'SIGKILL');
-    }
-  }
-
-  async #ended(limitMs: number): Promise<boolean> {
-    const until = performance.now() + limitMs;
-    while (this.#signal(0) && !(HAS_PROCESS_LIST && this.processes.length === 0)) {
+  async #ended(limitMs: number, whileRunning: (family: Relative[]) => void): Promise<boolean> {
+    for (const until = performance.now() + limitMs; ; await pause(POLL_MS)) {
+      const family = this.#find();
+      if (family.length === 0) return true;
+      whileRunning(family);
       if (performance.now() >= until) return false;
-      await pause(POLL_MS);
     }
-    return true;
   }
 
-  /** Returns false if no process is left. */
-  #signal(signal: NodeJS.Signals | 0): boolean {
-    return this.#id !== undefined && send(-this.#id, signal);
+  /** Without a list of processes, the first process stands for its group. */
+  #find(): Relative[] {
+    const id = this.#id;
+    if (id === undefined) return [];
+    if (!HAS_PROCESS_LIST) return send(-id, 0) ? [{ pid: id, parent: 0, group: id }] : [];
+    const family = this.#family.find();
+    this.#watch([id, ...groupsOf(family)]);
+    return family;
   }
+
+  #watch(groups: readonly number[]): void {
+    const list = [...new Set(groups)].join(' ');
+    if (list !== this.#watched) this.#watchdog.stdin?.write(`${list}\n`);
+    this.#watched = list;
+  }
+}
+
+function groupsOf(family: readonly Relative[]): number[] {
+  return [...new Set(family.map(({ group }) => group))];
+}
+
+function signal(groups: readonly number[], name: NodeJS.Signals): void {
+  for (const group of groups) send(-group, name);
 }
 
 function send(id: number, signal: NodeJS.Signals | 0): boolean {

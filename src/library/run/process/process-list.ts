@@ -4,29 +4,54 @@ import * as fs from 'node:fs';
 
 export const HAS_PROCESS_LIST = process.platform === 'linux' && fs.existsSync('/proc/self/stat');
 
-/** The running processes of a group. It leaves out zombies, which stay for good if this program is process 1. */
-export function processesOf(group: number): number[] {
-  return allProcesses().filter(pid => statOf(pid).group === group && folderOf(pid) !== null);
+/** PF_FORKNOEXEC among a process's flags. */
+const FORKED_WITHOUT_EXEC = 0x40;
+
+/** False for a zombie. */
+export function isRunning(pid: number): boolean {
+  return folderOf(pid) !== null;
 }
 
-/** The processes that have started with this entry in their environment. */
-export function processesWith(entry: string): number[] {
-  return allProcesses().filter(pid => {
-    const folder = folderOf(pid);
-    if (folder === null) return false;
-    return orElse('', () => fs.readFileSync(`${folder}/environ`, 'latin1')).includes(entry);
-  });
+/** Whether the process has started with this entry in its environment. */
+export function hasVariable(pid: number, entry: string): boolean {
+  return textOf(pid, 'environ').includes(entry);
+}
+
+export function hasMapped(pid: number, path: string): boolean {
+  return textOf(pid, 'maps').includes(` ${path}\n`);
+}
+
+export function isForkWithoutExec(pid: number): boolean {
+  return (statOf(pid).flags & FORKED_WITHOUT_EXEC) !== 0;
+}
+
+/** Whether the process holds a lock on this byte through this descriptor. Reading /proc/locks would stall all locking. */
+export function locksByte(pid: number, descriptor: string, byte: number): boolean {
+  const ranges = textOf(pid, `fdinfo/${descriptor}`).matchAll(/^lock:.* (\d+) (\d+)$/gm);
+  return ranges.some(([, from, to]) => Number(from) <= byte && byte <= Number(to));
+}
+
+export function descriptorsOf(pid: number, path: string): string[] {
+  return openFilesOf(pid).flatMap(([descriptor, target]) => (target === path ? descriptor : []));
 }
 
 /** Paths, and names such as `socket:[123]`. */
 export function openedBy(pids: readonly number[]): string[] {
-  const folders = pids.flatMap(pid => folderOf(pid) ?? []);
-  const targets = folders.flatMap(folder =>
-    orElse([], () => fs.readdirSync(`${folder}/fd`)).map(descriptor =>
-      orElse('', () => fs.readlinkSync(`${folder}/fd/${descriptor}`)),
-    ),
-  );
-  return [...new Set(targets)];
+  return [...new Set(pids.flatMap(openFilesOf).map(([, target]) => target))];
+}
+
+function openFilesOf(pid: number): [descriptor: string, target: string][] {
+  const folder = folderOf(pid);
+  if (folder === null) return [];
+  return orElse([], () => fs.readdirSync(`${folder}/fd`)).map(descriptor => [
+    descriptor,
+    orElse('', () => fs.readlinkSync(`${folder}/fd/${descriptor}`)),
+  ]);
+}
+
+function textOf(pid: number, name: string): string {
+  const folder = folderOf(pid);
+  return folder === null ? '' : orElse('', () => fs.readFileSync(`${folder}/${name}`, 'utf8'));
 }
 
 /** Another process that has the file open. */
@@ -72,7 +97,7 @@ export function tcpSockets(): TcpSocket[] {
   });
 }
 
-function allProcesses(): number[] {
+export function allProcesses(): number[] {
   if (!HAS_PROCESS_LIST) return [];
   return fs.readdirSync('/proc').map(Number).filter(Number.isInteger);
 }
@@ -87,10 +112,17 @@ function folderOf(pid: number): string | null {
   return thread === undefined ? null : `/proc/${pid}/task/${thread}`;
 }
 
-function statOf(pid: number): { state: string | undefined; group: number } {
+interface Stat {
+  readonly state: string | undefined;
+  readonly parent: number;
+  readonly group: number;
+  readonly flags: number;
+}
+
+export function statOf(pid: number): Stat {
   const stat = orElse('', () => fs.readFileSync(`/proc/${pid}/stat`, 'latin1'));
-  const [state, , group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return { state, group: Number(group) };
+  const [state, parent, group, , , , flags] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return { state, parent: Number(parent), group: Number(group), flags: Number(flags) };
 }
 
 /** A process may end at any time. */

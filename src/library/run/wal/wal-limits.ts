@@ -9,6 +9,8 @@ const MIB = 1024 * 1024;
 const CHECKPOINT_BYTES = 4 * MIB;
 /** A writer without pauses always commits during a checkpoint, so beyond this size it is suspended for one. */
 const WAL_BYTES_MAX = 32 * MIB;
+/** Rule 18: only a restart of the application ends the growth of a WAL that must not be checkpointed. */
+const KEPT_BYTES_MAX = 128 * MIB;
 const UNSENT_BYTES_MAX = 64 * MIB;
 /** A checkpoint helps only if the application is suspended between two transactions. */
 const SUSPENSIONS = 50;
@@ -18,15 +20,23 @@ export interface Suspendable {
   whileSuspended(work: () => Promise<void>): Promise<void>;
 }
 
-/** Runs until the reader fails or is closed, which its next batch reports. */
-export async function limitWal(reader: WalReader, application: Suspendable): Promise<void> {
+/**
+ * Runs until the reader fails or is closed, which its next batch reports.
+ * @param onLostLocks Is called again and again while the process is without them.
+ */
+export async function limitWal(
+  reader: WalReader,
+  application: Suspendable,
+  onLostLocks: (pid: number, mustRestart: boolean) => void = () => {},
+): Promise<void> {
   let limit = WAL_BYTES_MAX;
   let lastBytes = 0;
   const catchUp = async (): Promise<void> => {
     await reader.move();
     const bytes = reader.walBytes;
     // A WAL that has not grown is kept by a long read of the application, or was checkpointed already.
-    if (bytes >= CHECKPOINT_BYTES && bytes !== lastBytes) await reader.checkpoint();
+    if (bytes >= CHECKPOINT_BYTES && bytes !== lastBytes && reader.loser === undefined)
+      await reader.checkpoint();
     lastBytes = bytes;
   };
   try {
@@ -34,7 +44,8 @@ export async function limitWal(reader: WalReader, application: Suspendable): Pro
       await pause(MOVE_MS);
       await awaitWork(catchUp(), () => reader.walBytes >= limit, application);
       if (lastBytes < WAL_BYTES_MAX) limit = WAL_BYTES_MAX;
-      if (reader.walBytes >= limit && !(await restartWal(reader, application)))
+      if (reader.loser !== undefined) onLostLocks(reader.loser, reader.walBytes >= KEPT_BYTES_MAX);
+      else if (reader.walBytes >= limit && !(await restartWal(reader, application)))
         limit = reader.walBytes + WAL_BYTES_MAX / 2;
       if (reader.unsentBytes > UNSENT_BYTES_MAX) await awaitReplication(reader, application);
     }

@@ -13,6 +13,7 @@ import { isBusy } from '../file/busy.ts';
 import { differingParts, headerOf } from '../file/file-pages.ts';
 import type { Changes, StoredFile } from '../launcher/site.ts';
 import type { Part } from '../state/page-writer.ts';
+import { LockGuard, type Locks } from './lock-guard.ts';
 import { MEMORY_BYTES_MAX, UnsentPages } from './unsent-pages.ts';
 import { readPosition, type WalPosition } from './wal-index.ts';
 
@@ -30,6 +31,7 @@ export interface ReaderSettings {
   readonly stored: StoredFile;
   /** The time of modification that the file had when it was written from `stored`. */
   readonly writtenAtMs: number | null;
+  readonly locks?: Locks;
 }
 
 export class WalReader implements Changes {
@@ -39,6 +41,10 @@ export class WalReader implements Changes {
   readonly #connections: NativeDatabase[] = [];
   readonly #descriptors: number[] = [];
   readonly #inodes: string;
+  readonly #guard: LockGuard;
+  /** The index before the last move. */
+  #movedAt: WalPosition | null = null;
+  #isCheckpointing = false;
   readonly #background = new Background();
   #held: NativeDatabase;
   #spare: NativeDatabase;
@@ -50,7 +56,7 @@ export class WalReader implements Changes {
   #ignoresWal = false;
   #isFirst = true;
   /** The index and the database as they were at one moment between checkpoints. */
-  #checkpointed: { readonly position: WalPosition; readonly modifiedMs: number } | null = null;
+  #checkpointed: { position: WalPosition; readonly modifiedMs: number } | null = null;
   #failure: unknown = null;
   /** Reads and moves come one at a time. Neither of these rejects. */
   #lastRead: Promise<unknown> = Promise.resolve();
@@ -59,6 +65,7 @@ export class WalReader implements Changes {
   /** Switches the file to WAL. Throws SQLite's error if it is busy. */
   constructor(settings: ReaderSettings) {
     this.#settings = settings;
+    this.#guard = new LockGuard(settings.locks);
     try {
       this.#held = this.#connect();
       this.#spare = this.#connect();
@@ -85,6 +92,11 @@ export class WalReader implements Changes {
   get hasChanges(): boolean {
     const { salt, frames } = this.#checkedPosition();
     return frames > (salt === this.#salt ? this.#framesRead : 0) || !this.#unsent.isEmpty;
+  }
+
+  /** A process that has lost its locks. While there is one, the read transaction stays, and the WAL grows. */
+  get loser(): number | undefined {
+    return this.#guard.loser;
   }
 
   get unsentBytes(): number {
@@ -121,10 +133,17 @@ export class WalReader implements Changes {
   }
 
   /** Replaces the read transaction by a newer one. The application's checkpoints wait for that. */
-  move(): Promise<void> {
+  move(isUrgent = false): Promise<void> {
     return this.#inTurn(async () => {
       const before = this.#checkedPosition();
-      if (!before.isSettled || !tryToBeginRead(this.#spare)) return this.#readFrames();
+      // A read of new frames takes over a slot of the index that looks free, and so would unprotect a reader without locks.
+      const hasNewFrames =
+        before.salt !== this.#movedAt?.salt || before.frames !== this.#movedAt.frames;
+      const mayMove =
+        before.isSettled && (isUrgent || this.#guard.isDue) && this.#guard.allows(hasNewFrames);
+      if (!mayMove || !tryToBeginRead(this.#spare)) return this.#readFrames();
+      this.#guard.confirm();
+      this.#movedAt = before;
       await this.#readFrames();
       this.#held.exec('COMMIT');
       [this.#held, this.#spare] = [this.#spare, this.#held];
@@ -136,22 +155,26 @@ export class WalReader implements Changes {
 
   /** Copies the WAL into the database. If no commit comes in between, the next writer begins the WAL again. */
   async checkpoint(): Promise<void> {
-    await this.move();
+    await this.move(true);
     const { frames, copied, pageSize } = this.#checkedPosition();
-    if ((frames - copied) * pageSize > BLOCKING_BYTES_MAX) {
+    if ((frames - copied) * pageSize > BLOCKING_BYTES_MAX && this.#guard.allows(true)) {
+      this.#isCheckpointing = true;
       const script = [['PRAGMA wal_checkpoint(PASSIVE)']] as const;
       this.#lastCheckpoint = this.#background.run(this.#settings.path, script).catch(() => {});
       await this.#lastCheckpoint;
+      this.#checkedPosition();
+      this.#isCheckpointing = false;
     }
     await this.#inTurn(async () => {
-      if (!this.#checkedPosition().isSettled) return;
+      if (!this.#checkedPosition().isSettled || !this.#guard.allows(true)) return;
       try {
         this.#spare.exec('PRAGMA wal_checkpoint(PASSIVE)');
       } catch (error) {
         if (!isBusy(error)) throw error;
       }
+      this.#guard.confirm();
     });
-    await this.move();
+    await this.move(true);
   }
 
   /** If no other process has the file open, SQLite moves the WAL into it and deletes the WAL. */
@@ -251,14 +274,20 @@ export class WalReader implements Changes {
     const stats = ENDS.map(end => fs.statSync(path + end, { throwIfNoEntry: false }));
     if (stats.map(one => one?.ino).join() !== this.#inodes)
       throw new Error(`${path} or its WAL was deleted or replaced. ${USE_REPLACE}`);
+    if (this.#isCheckpointing) this.#guard.confirm();
     const position = readPosition(index);
     if (position.salt === this.#salt && position.frames < this.#framesRead)
       throw new Error(`the WAL of ${path} has gone back`);
-    // Only a checkpoint may write the database, and it changes the index before and after it does.
+    // Only a checkpoint may write the database, and it raises `attempted` first. None can come between the last check and
+    // a new beginning of the WAL, or after that and before the next move, because the read transaction then ignores the WAL.
     const known = this.#checkpointed;
-    if (known !== null && isSameCheckpoint(known.position, position)) {
-      if (stats[0]!.mtimeMs === known.modifiedMs) return position;
-      throw overwrittenError(path);
+    if (
+      known !== null &&
+      (position.salt !== known.position.salt || position.attempted <= known.position.attempted)
+    ) {
+      if (stats[0]!.mtimeMs !== known.modifiedMs) throw overwrittenError(path);
+      known.position = position;
+      return position;
     }
     const modifiedMs = fs.fstatSync(this.#descriptors[0]!).mtimeMs;
     const isQuiet =

@@ -9,12 +9,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { databasesOf } from '../../../src/library/run/file/other-state.ts';
 import { ProcessGroup } from '../../../src/library/run/process/process-group.ts';
+import { isForkWithoutExec, openedBy } from '../../../src/library/run/process/process-list.ts';
+import { LockWatch } from '../../../src/library/run/wal/lock-watch.ts';
 import { limitWal } from '../../../src/library/run/wal/wal-limits.ts';
 import { WalReader } from '../../../src/library/run/wal/wal-reader.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { Dice } from '../../support/dice.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { seedRange } from '../../support/proof.ts';
+import { hasProgram } from '../../support/requirements.ts';
 import { isAlive, until } from './launchers.ts';
 
 const [FIRST, LAST = FIRST] = seedRange({ ci: '1-4', proof: '1-60' }).split('-').map(Number);
@@ -194,6 +197,30 @@ describe('the reader of the WAL', () => {
     await execute(path, "db.exec('INSERT INTO t VALUES (1, 1)'); db.close()");
     expect(await copy.equals(path)).toBe(true);
   });
+
+  test.runIf(hasProgram('python3'))(
+    'rule 18: neither connections that come and go nor a forked worker count as a loss of locks',
+    async () => {
+      const path = fs.realpathSync(newFile());
+      new Copy(path);
+      const program = `import os, sqlite3, sys, time
+def connect():
+  db = sqlite3.connect(sys.argv[1]); db.execute('SELECT * FROM t').fetchall(); return db
+db = connect()
+if os.fork() == 0: time.sleep(120)
+db.close()
+while True: connect().close()`;
+      const group = new ProcessGroup(['python3', '-c', program, path], process.env);
+      onTestFinished(() => group.kill());
+      await until(
+        () => openedBy(group.processes.filter(isForkWithoutExec)).includes(`${path}-shm`),
+        () => 'no worker',
+      );
+      const watch = new LockWatch(path, () => group.processes);
+      const losers = Array.from({ length: 300 }, () => watch.findLoser() ?? watch.findNewLoser());
+      expect(new Set(losers)).toEqual(new Set([undefined]));
+    },
+  );
 
   function steadyWriter(path: string): ProcessGroup {
     const group = new ProcessGroup(

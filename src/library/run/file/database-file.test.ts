@@ -63,6 +63,22 @@ test('rule 15: the next launcher learns the last batch of the file', async () =>
   next.close();
 });
 
+test('rules 15 to 17: a written file is its own until the user changes it, and a folder then takes its place', async () => {
+  using folder = temporaryFolder();
+  const file = new LocalFile(join(folder.path, 'data.db'), () => {});
+  await file.write({ pageSize: 512, pageCount: 1, chunk: () => new Uint8Array(512) }, 7, undefined);
+  expect(await file.leave({ cluster: 7, batch: 5 })).toBe(true);
+  expect(file.find()).toMatchObject({ kind: 'own', leftAt: { cluster: 7, batch: 5 } });
+  fs.appendFileSync(file.path, 'more');
+  expect(file.find().kind).toBe('foreign');
+  expect(() => file.block(7)).toThrow('something else has written');
+  expect([fs.statSync(file.move('found')).size, file.foundFiles().length]).toEqual([516, 1]);
+  file.block(7);
+  expect(fs.statSync(file.path).isDirectory()).toBe(true);
+  expect(() => new LocalFile(file.path, () => {})).toThrow('another launcher uses');
+  file.close();
+});
+
 test('a launcher whose folder was replaced decides nothing more about the file', () => {
   using folder = temporaryFolder();
   const file = new LocalFile(join(folder.path, 'data.db'), () => {});

@@ -1,0 +1,102 @@
+// The reader beside a connection of its own process. test/library/run/wal.long.test.ts has writers in other processes.
+
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { sqlite } from '../../sqlite/native.ts';
+import type { Locks } from './lock-guard.ts';
+import { WalReader } from './wal-reader.ts';
+
+const NOTHING = { pageSize: 0, pageCount: 0, chunk: () => new Uint8Array() };
+
+async function followed(locks?: Locks) {
+  const folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-wal-'));
+  const path = join(folder.path, 'data.db');
+  const db = new (sqlite().DatabaseSync)(path);
+  db.exec(
+    'PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL; CREATE TABLE t (a); CREATE TABLE u (a); PRAGMA wal_checkpoint',
+  );
+  const settings = { path, spillPath: `${path}.unsent`, stored: NOTHING, writtenAtMs: null };
+  const reader = new WalReader({ ...settings, ...(locks && { locks }) });
+  onTestFinished(async () => {
+    await reader.close();
+    db.close();
+    folder.remove();
+  });
+  /** The bytes of the next batch. */
+  const take = async (): Promise<string> => {
+    const pages = (await Array.fromAsync(reader.take())).flatMap(part => part.pages);
+    return Buffer.concat(pages.map(([, bytes]) => bytes)).toString('latin1');
+  };
+  expect(await take()).toContain('CREATE TABLE u');
+  return { path, db, reader, take };
+}
+
+test('a commit counts as a change until a batch has taken it, also once its frames are read', async () => {
+  const { db, reader, take } = await followed();
+  for (const text of ['first', 'after the WAL has begun again']) {
+    expect(reader.hasChanges).toBe(false);
+    db.exec(`INSERT INTO t VALUES ('${text}')`);
+    expect(reader.hasChanges).toBe(true);
+    await reader.checkpoint();
+    expect([reader.hasChanges, reader.walBytes]).toEqual([true, 0]);
+    expect(await take()).toContain(text);
+  }
+});
+
+test("rule 6: the application's checkpoint overwrites no unread frame", async () => {
+  const { db, reader, take } = await followed();
+  await reader.move();
+  db.exec(
+    "INSERT INTO t VALUES ('first'); PRAGMA wal_checkpoint(TRUNCATE); INSERT INTO u VALUES ('second')",
+  );
+  expect(await take()).toMatch(/first.*second/s);
+});
+
+test('rule 7: the frames of an open transaction are no change, and its write lock stops no move', async () => {
+  const { path, db, reader, take } = await followed();
+  db.exec('PRAGMA cache_size = 2; BEGIN; INSERT INTO t VALUES (zeroblob(200000))');
+  await reader.checkpoint();
+  expect(fs.statSync(`${path}-wal`).size).toBeGreaterThan(100_000);
+  expect([reader.hasChanges, await take()]).toEqual([false, '']);
+});
+
+test.each<[string, (path: string) => void]>([
+  ['deleted or replaced', path => fs.renameSync(`${path}-wal`, `${path}-old`)],
+  ['overwritten', path => fs.utimesSync(path, 1000, 1000)],
+])(
+  'rule 9: it fails once the file is %s, also just after the WAL has begun again',
+  async (text, change) => {
+    const { path, db, reader, take } = await followed();
+    db.exec('INSERT INTO t VALUES (1)');
+    await reader.checkpoint();
+    db.exec('INSERT INTO t VALUES (2)');
+    change(path);
+    expect(() => reader.hasChanges).toThrow(text);
+    await expect(take()).rejects.toThrow(text);
+  },
+);
+
+test('rule 18: while a process lacks its locks, commits are read, but nothing is checkpointed', async () => {
+  let loser: number | undefined;
+  const { db, reader, take } = await followed({
+    findLoser: () => loser,
+    findNewLoser: () => loser,
+  });
+  loser = 7;
+  db.exec("INSERT INTO t VALUES ('first')");
+  await reader.checkpoint();
+  expect(db.prepare('PRAGMA wal_checkpoint').get()).toMatchObject({ checkpointed: 0 });
+  expect([reader.loser, await take()]).toEqual([7, expect.stringContaining('first')]);
+  loser = undefined;
+  await reader.checkpoint();
+  expect([reader.loser, reader.walBytes]).toEqual([undefined, 0]);
+});
+
+test('rule 18: a loss during a move lets no answer pass', async () => {
+  const { db, reader } = await followed({ findLoser: () => undefined, findNewLoser: () => 7 });
+  db.exec('INSERT INTO t VALUES (1)');
+  await expect(reader.move()).rejects.toThrow('may be wrong');
+  expect(() => reader.hasChanges).toThrow('may be wrong');
+});

@@ -12,10 +12,20 @@ export function memoryLimitBytes(): number | null {
   return limit > 0 && limit < totalmem() ? limit : null;
 }
 
+let lastResidentBytes = 0;
+
+/** On Linux the call opens a file. A process without a free descriptor reports the last value. */
+export function residentBytes(): number {
+  try {
+    lastResidentBytes = process.memoryUsage.rss();
+  } catch {}
+  return lastResidentBytes;
+}
+
 export function processFacts(): ProcessFacts {
   return {
     uptimeMs: Math.round(1000 * process.uptime()),
-    memoryBytes: process.memoryUsage.rss(),
+    memoryBytes: residentBytes(),
     memoryLimitBytes: memoryLimitBytes(),
   };
 }

@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../core/base/clock.ts';
 import { systemClock } from '../../core/base/system-clock.ts';
+import { clientSocketsMax } from '../../core/base/system-descriptors.ts';
 import { FlushQueue } from '../grpc/http2/flush-queue.ts';
 import { createGrpcServer, type GrpcServer } from '../grpc/server/server.ts';
 import { GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './config/config.ts';
@@ -27,7 +28,7 @@ import {
   startServer,
 } from './runtime/running-server.ts';
 import type { OpenOptions } from './startup/start.ts';
-import { ConnectionLimiter, clientSocketsMax } from './system/descriptors.ts';
+import { ConnectionLimiter } from './system/descriptors.ts';
 import { systemServerHost } from './system-host.ts';
 
 const HTTP_1 = ['http/1.1', 'http/1.0'];

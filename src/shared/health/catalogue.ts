@@ -536,6 +536,15 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice:
       'If that file has the data that you want, load it with `kontiki replace`. Then delete it, or move it elsewhere.',
   },
+  PORT_BLOCKED: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      "The node can't connect to the client port of another node that runs. While that one is active, this node's requests wait, and it is not ready.",
+    advice:
+      "Let the nodes reach each other's --port in your firewall or network policy, and check the other node's HOST.",
+  },
   SIZE_MISMATCH: {
     severity: 'warning',
     meaning:

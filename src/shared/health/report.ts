@@ -54,6 +54,7 @@ export type ProblemName =
   | 'RELEASE_FAILED'
   | 'ROLLOUT_UNFINISHED'
   | 'FILE_SET_ASIDE'
+  | 'PORT_BLOCKED'
   | 'SIZE_MISMATCH'
   | 'JOB_FAILING'
   | 'JOB_HUNG'

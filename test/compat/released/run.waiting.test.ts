@@ -8,10 +8,13 @@ import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { Launchers, type Member, type Start } from '../../library/run/launchers.ts';
 import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 
+/** With it, the launchers begin to encrypt their requests once the upgrade is finished. */
+const SECRET = 'a-secret-for-the-tests';
+
 test.runIf(hasHistory())('kontiki run loses no write', { timeout: 300_000 }, async () => {
   const flags = ['--release', 'v1'];
   const older = { flags, cli: await buildReleased(LAST_RELEASE, 'cli/main') };
-  await using cluster = await Launchers.create(3);
+  await using cluster = await Launchers.create(3, () => ({ env: { KONTIKI_SECRET: SECRET } }));
   await cluster.startAll(older);
   const inService = new Set(cluster.members);
   const failures: unknown[] = [];
@@ -42,6 +45,8 @@ test.runIf(hasHistory())('kontiki run loses no write', { timeout: 300_000 }, asy
   await expect
     .poll(() => readFileSync(join(first.dataDir, 'identity'), 'utf8'), { timeout: 60_000 })
     .toContain(`format ${WIRE_VERSION}\n`);
+  const upgradedAt = values.length;
+  await expect.poll(() => values.length + failures.length).toBeGreaterThan(upgradedAt + 30);
   writing.abort();
   await Promise.all(clients);
   expect(failures).toEqual([]);

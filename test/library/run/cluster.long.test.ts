@@ -2,9 +2,13 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { describe, expect, test } from 'vitest';
+import { connect } from 'node:tls';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
+import { Authority, hasOpenssl } from '../../support/certificates.ts';
+import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { kontiki, Launchers, type Member, type Start, until } from './launchers.ts';
 
 const release = (name: string, env: Start['env'] = {}): Start => ({
@@ -39,38 +43,59 @@ const counterIn = (path: string) =>
   );
 
 describe('three launchers', { timeout: 180_000 }, () => {
-  test('a rolling deploy with a migration fails no request, and starts the application at most twice', async () => {
-    await using cluster = await Launchers.start(3, () => release('v1'));
-    const first = await cluster.active();
-    const inService = new Set(cluster.members);
-    const failures: unknown[] = [];
-    let [isDone, calls] = [false, 0];
-    const clients = Array.from({ length: 4 }, async (_, client) => {
-      while (!isDone) {
-        const member = [...inService][client % inService.size]!;
-        calls += 1;
-        await member.call('slow', '20').catch(error => failures.push(`${error}\n${cluster.logs}`));
+  test.runIf(hasOpenssl())(
+    'a rolling deploy with certificates and a migration fails no request, and starts the application at most twice',
+    async () => {
+      const folder = temporaryDirectory();
+      onTestFinished(() => removeDirectory(folder));
+      const authority = new Authority(folder);
+      const { certFile, keyFile } = authority.issue('member', ['127.0.0.1']);
+      const env = {
+        ...{ KONTIKI_PEER_CERT_FILE: certFile, KONTIKI_PEER_KEY_FILE: keyFile },
+        // The certificate names only the host of the peer address.
+        ...{ KONTIKI_PEER_TRUSTED_CA_FILE: authority.certFile, HOST: 'localhost' },
+        NODE_OPTIONS: '--dns-result-order=ipv4first',
+      };
+      await using cluster = await Launchers.start(3, () => release('v1', env));
+      const first = await cluster.active();
+      const [cert, key, ca] = [certFile, keyFile, authority.certFile].map(one =>
+        fs.readFileSync(one),
+      );
+      const asLauncher = connect({ host: '127.0.0.1', port: first.port, cert, key, ca });
+      asLauncher.write('GET /health HTTP/1.0\r\n\r\n');
+      expect(await text(asLauncher)).toMatch(/"up"$/);
+      const inService = new Set(cluster.members);
+      const failures: unknown[] = [];
+      let [isDone, calls] = [false, 0];
+      const clients = Array.from({ length: 4 }, async (_, client) => {
+        while (!isDone) {
+          const member = [...inService][client % inService.size]!;
+          calls += 1;
+          await member
+            .call('slow', '20')
+            .catch(error => failures.push(`${error}\n${cluster.logs}`));
+        }
+      });
+      const MIGRATION = 'CREATE TABLE IF NOT EXISTS added AS SELECT randomblob(3000000)';
+      for (const member of [first, ...cluster.others(first)]) {
+        // As a load balancer does. The requests that are held here still end first.
+        inService.delete(member);
+        await pause(300);
+        await member.stop();
+        await member.start(release('v2', { MIGRATION, BOOT_MS: '1000' })).ready();
+        inService.add(member);
+        if (member === first)
+          await expect
+            .poll(async () => (await member.admin(['status'])).out)
+            .toMatch(/^degraded\tcan-lose=0\t.*\tstep=It can run only on \S+ Restart the other/);
       }
-    });
-    const MIGRATION = 'CREATE TABLE IF NOT EXISTS added AS SELECT randomblob(3000000)';
-    for (const member of [first, ...cluster.others(first)]) {
-      // As a load balancer does. The requests that are held here still end first.
-      inService.delete(member);
-      await pause(300);
-      await member.stop();
-      await member.start(release('v2', { MIGRATION, BOOT_MS: '1000' })).ready();
-      inService.add(member);
-      if (member === first)
-        await expect
-          .poll(async () => (await member.admin(['status'])).out)
-          .toMatch(/^degraded\tcan-lose=0\t.*\tstep=It can run only on \S+ Restart the other/);
-    }
-    isDone = true;
-    await Promise.all(clients);
-    expect([failures, await first.call('get', 'slow')]).toEqual([[], calls]);
-    expect(cluster.starts.slice(1).length).toBeLessThanOrEqual(2);
-    expect((await first.call('env')).VERSION).toBe('v2');
-  });
+      isDone = true;
+      await Promise.all(clients);
+      expect([failures, await first.call('get', 'slow')]).toEqual([[], calls]);
+      expect(cluster.starts.slice(1).length).toBeLessThanOrEqual(2);
+      expect((await first.call('env')).VERSION).toBe('v2');
+    },
+  );
 
   test("status, metrics and SQL name the application's node, and use its tables", async () => {
     await using cluster = await Launchers.start(3, () => release('v1'));

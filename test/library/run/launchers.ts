@@ -160,7 +160,9 @@ export class Member {
 
   async call(route: string, given = '', limitMs = WAIT_MS) {
     const signal = AbortSignal.timeout(limitMs);
-    const answer = await fetch(`${this.url}/${route}/${encodeURIComponent(given)}`, { signal });
+    // A GET may be repeated.
+    const options = { signal, method: route === 'get' ? 'GET' : 'POST' };
+    const answer = await fetch(`${this.url}/${route}/${encodeURIComponent(given)}`, options);
     const text = await answer.text();
     if (!answer.ok)
       throw Object.assign(new Error(`${answer.status} ${text}`), { status: answer.status });

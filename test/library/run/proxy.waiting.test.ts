@@ -1,129 +1,56 @@
-// Two proxies in one process, a standby in front of the active one, with a gate that the test opens and closes.
+// The proxies of an active node and a standby. gate-exits.test.ts has the gate, and differential.long.test.ts real servers.
 
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import * as http from 'node:http';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Gate } from '../../../src/library/run/launcher/gate.ts';
-import { OpenRequests } from '../../../src/library/run/launcher/open-requests.ts';
-import type { Route } from '../../../src/library/run/launcher/route.ts';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { resolver } from '../../../src/core/transport/tcp/sockets.ts';
 import { HAS_PROCESS_LIST } from '../../../src/library/run/process/process-list.ts';
 import { UploadWatch } from '../../../src/library/run/process/upload-watch.ts';
-import { FORWARDED } from '../../../src/library/run/proxy/headers.ts';
-import { type HoldLimits, ProxyServer } from '../../../src/library/run/proxy/proxy.ts';
+import { FORWARDED } from '../../../src/library/run/proxy/heads.ts';
 import { freePorts } from '../../support/process-ports.ts';
+import { requirement } from '../../support/requirements.ts';
+import {
+  HOST,
+  isPending,
+  listening,
+  open,
+  proxiesBefore,
+  proxyFor,
+  QUIET_MS,
+  raw,
+  send,
+  setUp,
+  socketsWith,
+} from './proxies.ts';
 
-const HOST = '127.0.0.1';
-/** Long enough for a wrong answer to arrive. A slow machine can only make such a test pass. */
-const QUIET_MS = 150;
-
-class TestGate {
-  arrivals = 0;
-  #closed: Promise<void> | null = null;
-  #end = { resolve() {}, reject(_: Error) {} };
-  arrive = () => this.arrivals++;
-  pass = () => this.#closed;
-
-  close(): void {
-    this.#closed = new Promise((resolve, reject) => (this.#end = { resolve, reject }));
-  }
-
-  open(): void {
-    this.#end.resolve();
-    this.#closed = null;
-  }
-
-  fail(): void {
-    this.#end.reject(new Error('deposed'));
-  }
-}
-
-async function proxyAt(port: number, route: Route | null, limits?: HoldLimits) {
-  const proxy = new ProxyServer(limits);
-  const router = { route, epoch: 1, isLive: true, isReady: true, onTick() {} };
-  await proxy.listen(HOST, port);
-  proxy.routeBy(router);
-  const timer = setInterval(() => router.onTick(), 10);
-  onTestFinished(() => {
-    clearInterval(timer);
-    return proxy.close(0);
-  });
-  return { proxy, router, port };
-}
-
-async function setUp(
-  listener: http.RequestListener = (_, response) => response.end('ok'),
-  limits?: HoldLimits,
-) {
-  const [port, activePort, standbyPort, unused] = (await freePorts(4)) as [
-    number,
-    number,
-    number,
-    number,
-  ];
-  const seen: http.IncomingMessage[] = [];
-  const application = http.createServer((request, response) => {
-    seen.push(request);
-    listener(request, response);
-  });
-  await once(application.listen(port, HOST), 'listening');
-  onTestFinished(() => application.close().closeAllConnections());
-  const gate = new TestGate();
-  const requests = new OpenRequests();
-  const local = { epoch: 1, key: 'key', host: HOST, port, gate: gate as unknown as Gate, requests };
-  const remote = { epoch: 1, key: 'key', host: HOST, port: activePort, node: 1 };
-  const active = await proxyAt(activePort, local);
-  const standby = await proxyAt(standbyPort, remote, limits);
-  return { application, seen, gate, local, remote, active, standby, unused };
-}
-
-function open(port: number, options: http.RequestOptions = {}) {
-  const request = http.request({ host: HOST, port, agent: false, ...options });
-  const answered = once(request, 'response').then(([answer]) => answer as http.IncomingMessage);
-  answered.catch(() => {});
-  return { request, answered };
-}
-
-async function send(port: number, options: http.RequestOptions = {}, body?: Buffer | string) {
-  const { request, answered } = open(port, options);
-  request.end(body);
-  const answer = await answered;
-  return { status: answer.statusCode, headers: answer.headers, body: await text(answer) };
-}
-
-function raw(port: number, bytes: string) {
-  const socket = connect(port, HOST).on('error', () => {});
-  const client = { socket, received: '' };
-  socket.on('data', piece => (client.received += piece)).write(bytes);
-  onTestFinished(() => void socket.destroy());
-  return client;
-}
-
+const GET = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n';
+const unusedPort = async () => (await freePorts(1))[0]!;
 const hashOf = (bytes: Buffer | string) => createHash('sha256').update(bytes).digest('hex');
 const hashing: http.RequestListener = async (request, response) =>
   response.end(hashOf(Buffer.concat(await request.toArray())));
-const isPending = (work: Promise<unknown>) =>
-  Promise.race([work.then(() => false), pause(QUIET_MS, true)]);
 
 describe.each(['active', 'standby'] as const)('through the %s node', entry => {
   test('the head and each piece of an event stream wait for the gate', async () => {
-    const { application, gate, local, ...nodes } = await setUp(() => {});
-    gate.close();
+    const { application, majority, local, ...nodes } = await setUp(() => {});
+    majority.fallSilent();
     const { request, answered } = open(nodes[entry].port);
     request.end();
     const [, response] = await once(application, 'request');
     response.writeHead(200, { 'Content-Type': 'text/event-stream' }).flushHeaders();
     expect(await isPending(answered)).toBe(true);
-    gate.open();
+    majority.answerAgain();
     const answer = await answered;
-    gate.close();
+    majority.fallSilent();
+    majority.hasChanges = true;
     response.write('data: 1\n\n');
     const piece = once(answer, 'data');
     expect(await isPending(piece)).toBe(true);
-    gate.open();
+    majority.answerAgain();
     expect(String(await piece)).toBe('data: 1\n\n');
     await local.requests.finished();
     local.requests.cut('endless');
@@ -131,14 +58,14 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
   });
 
   test('a gate that fails gives 502, and nothing of the answer', async () => {
-    const { gate, seen, ...nodes } = await setUp((_, response) =>
+    const { majority, seen, ...nodes } = await setUp((_, response) =>
       response.setHeader('Secret', '1').end('written'),
     );
-    gate.close();
+    majority.fallSilent();
     const sent = send(nodes[entry].port);
     await expect.poll(() => seen.length).toBe(1);
     await pause(QUIET_MS);
-    gate.fail();
+    majority.ended.abort(new Error('the file was replaced'));
     const { status, headers, body } = await sent;
     expect([status, headers['secret'], body]).toEqual([
       502,
@@ -223,7 +150,7 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
     await expect.poll(() => client.received).toMatch(/^HTTP\/1.1 413.*too large/s);
   });
 
-  test('headers keep their spelling and order, and the client is added to X-Forwarded-For once', async () => {
+  test("headers keep their spelling and order, and a private sender's X-Forwarded-For stays", async () => {
     const { seen, ...nodes } = await setUp((_, response) =>
       response
         .writeHead(201, 'Made', [
@@ -246,8 +173,8 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
     const { url, rawHeaders, headers } = seen[0]!;
     expect([url, ...rawHeaders.slice(0, 4)]).toEqual(['/a%20b?c', 'Host', 'shop', 'x-OWN', '1']);
     expect(headers).toEqual({
-      ...{ host: 'shop', 'x-own': '1', 'content-length': '0', connection: 'keep-alive' },
-      'x-forwarded-for': '10.0.0.1, 127.0.0.1',
+      ...{ host: 'shop', 'x-own': '1', connection: 'keep-alive' },
+      'x-forwarded-for': '10.0.0.1',
     });
   });
 
@@ -263,8 +190,8 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
     expect(client.received).toContain(hashOf(''));
   });
 
-  test('a WebSocket passes the gate, and each message of the client asks for a confirmation', async () => {
-    const { application, gate, local, ...nodes } = await setUp();
+  test('a WebSocket passes bytes in both directions, each answer after a new confirmation', async () => {
+    const { application, majority, local, ...nodes } = await setUp();
     application.on('upgrade', ({ headers }, socket: Socket) => {
       socket.on('error', () => {});
       socket.write(
@@ -278,14 +205,13 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
     );
     await expect
       .poll(() => client.received)
-      .toMatch(/^HTTP\/1.1 101.*Upgrade: websocket\r\n\r\nhello early$/s);
-    const { arrivals } = gate;
-    gate.close();
+      .toMatch(/^HTTP\/1.1 101.*Upgrade: websocket\r\nConnection: Upgrade\r\n\r\nhello early$/s);
+    majority.fallSilent();
     client.socket.write(' later');
-    await expect.poll(() => gate.arrivals).toBe(arrivals + 1);
+    await expect.poll(() => majority.waiting).toBe(1);
     await pause(QUIET_MS);
     expect(client.received).toMatch(/early$/);
-    gate.open();
+    majority.answerAgain();
     await expect.poll(() => client.received).toMatch(/early later$/);
     const large = 'x'.repeat(5_000_000);
     client.socket.write(large);
@@ -315,8 +241,8 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
   test.each([10, 3_000_000])(
     'a body of %i bytes is sent again while the application refuses connections',
     async size => {
-      const { seen, local, unused, ...nodes } = await setUp(hashing);
-      nodes.active.router.route = { ...local, port: unused };
+      const { seen, local, ...nodes } = await setUp(hashing);
+      nodes.active.router.route = { ...local, port: await unusedPort() };
       const body = randomBytes(size);
       const sent = send(nodes[entry].port, { method: 'POST' }, body);
       expect(await isPending(sent)).toBe(true);
@@ -324,6 +250,55 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
       expect([(await sent).body, seen.length]).toEqual([hashOf(body), 1]);
     },
   );
+
+  test('a pipelined request is sent after the answer to the one before', async () => {
+    let value = 'old';
+    const nodes = await setUp(async (request, response) => {
+      if (request.method === 'PUT') value = await pause(50, await text(request));
+      response.end(value);
+    });
+    const put = 'PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nnew';
+    const client = raw(nodes[entry].port, put + GET);
+    await expect.poll(() => client.received.match(/\n(old|new)/g)).toEqual(['\nnew', '\nnew']);
+  });
+
+  test("a body that the application leaves unread never joins another client's request", async () => {
+    const sockets = new Set<Socket>();
+    const application = createServer(socket =>
+      socket.on('data', bytes => {
+        sockets.add(socket);
+        if (bytes.includes('HTTP')) socket.write('HTTP/1.1 403 No\r\nContent-Length: 0\r\n\r\n');
+      }),
+    );
+    const nodes = await proxiesBefore(await listening(application));
+    for (let i = 0; i < 10; i++) await send(nodes[entry].port, { method: 'POST' }, 'body');
+    expect(sockets.size).toBe(10);
+  });
+
+  test('an application may answer first, and then read the body', async () => {
+    let read: Promise<string> | undefined;
+    const nodes = await setUp((request, response) => {
+      read = text(request);
+      response.writeHead(202).end();
+    });
+    const client = raw(
+      nodes[entry].port,
+      'PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nbo',
+    );
+    await expect.poll(() => client.received).toContain('202');
+    client.socket.write('dy');
+    expect(await read).toBe('body');
+    await client.closed;
+  });
+
+  test('a client of HTTP/1.0 gets a reset if its answer breaks off', async () => {
+    const { application, ...nodes } = await setUp((_, response) => response.write('half'));
+    const client = raw(nodes[entry].port, 'GET / HTTP/1.0\r\n\r\n');
+    const [{ socket }] = await once(application, 'request');
+    await expect.poll(() => client.received).toMatch(/\r\n\r\nhalf$/);
+    socket.destroy();
+    expect(await client.closed).toBe(true);
+  });
 
   test('a request that the application may have seen is not sent again', async () => {
     const { seen, ...nodes } = await setUp(request => request.socket.destroy());
@@ -380,7 +355,7 @@ describe('the proxy', () => {
   });
 
   test('rule 12: held requests have a limit of number and of time', async () => {
-    const { standby, seen } = await setUp(undefined, { count: 2, ms: 1000 });
+    const { standby, seen } = await setUp(undefined, { hold: { count: 2, ms: 1000 } });
     standby.router.route = null;
     const sent = [1, 2, 3].map(() => send(standby.port));
     await Promise.race(sent);
@@ -433,27 +408,180 @@ describe('the proxy', () => {
     await closed;
   });
 
-  test('gives up a request at a frozen launcher once its epoch has ended', async () => {
-    const { standby, remote, unused } = await setUp();
-    const frozen = createServer(socket => socket.on('error', () => {}).resume()).listen(
-      unused,
-      HOST,
-    );
-    onTestFinished(() => void frozen.close());
-    standby.router.route = { ...remote, port: unused };
-    const sent = send(standby.port);
-    await once(frozen, 'connection');
-    expect(await isPending(sent)).toBe(true);
-    standby.router.epoch = 2;
-    expect((await sent).status).toBe(502);
+  test('gives up a POST at a frozen launcher once its epoch has ended, and repeats a GET', async () => {
+    const { standby, remote, seen } = await setUp();
+    let arrived = 0;
+    const frozen = socketsWith(1).createServer(socket => socket.once('data', () => arrived++));
+    standby.router.route = { ...remote, port: await listening(frozen) };
+    const sent = [send(standby.port, { method: 'POST' }), send(standby.port)];
+    await expect.poll(() => arrived).toBe(2);
+    expect(await isPending(Promise.race(sent))).toBe(true);
+    Object.assign(standby.router, { epoch: 2, route: { ...remote, epoch: 2 } });
+    expect((await Promise.all(sent)).map(({ status }) => status)).toEqual([502, 200]);
+    expect(seen.map(({ method }) => method)).toEqual(['GET']);
   });
 
   test('forgets the pipelined requests of a client that leaves', async () => {
     const { active, seen, local } = await setUp(() => {});
-    const client = raw(active.port, 'GET / HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(3));
-    await expect.poll(() => seen.length).toBe(3);
-    client.socket.destroy();
+    const client = raw(active.port, GET.repeat(3));
+    await expect.poll(() => seen.length).toBe(1);
+    client.socket.resetAndDestroy();
     await expect.poll(() => local.requests.all.size).toBe(0);
+    expect(seen).toHaveLength(1);
+  });
+
+  test('does not send a held request whose client has left', async () => {
+    const { standby, remote, seen } = await setUp();
+    standby.router.route = null;
+    const client = raw(standby.port, 'POST /left HTTP/1.1\r\nHost: a\r\n\r\n');
+    client.socket.end();
+    await client.closed;
+    standby.router.route = remote;
+    await send(standby.port);
+    expect(seen.map(({ url }) => url)).toEqual(['/']);
+  });
+
+  test('repeats a GET whose node is lost only once, and no answer that has begun', async () => {
+    const { standby, remote } = await setUp();
+    let arrived = 0;
+    const lost = socketsWith(1).createServer(socket =>
+      socket.once('data', bytes => {
+        arrived += 1;
+        socket.end(bytes.includes('/begun') ? 'HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n' : '');
+      }),
+    );
+    standby.router.route = { ...remote, port: await listening(lost) };
+    expect([(await send(standby.port)).status, arrived]).toEqual([502, 2]);
+    await expect(send(standby.port, { path: '/begun' })).rejects.toThrow('aborted');
+    expect(arrived).toBe(3);
+  });
+
+  test.each(['active', 'standby'] as const)(
+    'sends a GET that a deposed node holds at its gate to the successor: %s',
+    async entry => {
+      const { majority, seen, remote, ...nodes } = await setUp();
+      const successor = await setUp((_, response) => response.end('successor'));
+      majority.fallSilent();
+      const sent = send(nodes[entry].port);
+      await expect.poll(() => seen.length).toBe(1);
+      majority.depose();
+      nodes[entry].router.route = successor.remote;
+      expect((await sent).body).toBe('successor');
+    },
+  );
+
+  test('holds a request while no address of the active node takes a connection', async () => {
+    const { standby, remote } = await setUp();
+    const lookups = vi.spyOn(resolver, 'lookup');
+    // The resolver gives this name both addresses of loopback.
+    standby.router.route = { ...remote, host: 'localhost', port: await unusedPort() };
+    const sent = send(standby.port, { method: 'POST' }, 'body');
+    await expect.poll(() => lookups.mock.calls.length).toBeGreaterThan(1);
+    standby.router.route = remote;
+    expect((await sent).status).toBe(200);
+  });
+
+  test('limits the time to connect to another launcher', async () => {
+    const { standby, remote } = await setUp();
+    const silent = createServer(socket => socket.resume());
+    const other = { ...remote, port: await listening(silent) };
+    standby.router.route = other;
+    const sent = send(standby.port, { method: 'POST' });
+    await once(silent, 'connection');
+    standby.router.route = remote;
+    expect(await standby.proxy.probe(other)).toBe('no connection within 3 s');
+    expect((await sent).status).toBe(200);
+    expect(await standby.proxy.probe(remote)).toBe(null);
+  });
+
+  test('encrypts what it forwards, and demands that of other launchers', async () => {
+    const { active, standby, remote, seen } = await setUp();
+    let recorded = '';
+    const recorder = createServer(socket => {
+      const onward = connect(active.port, HOST).on('error', () => {});
+      for (const side of [socket, onward]) side.on('data', bytes => (recorded += bytes));
+      socket.pipe(onward).pipe(socket);
+    });
+    const port = await listening(recorder);
+    standby.router.route = { ...remote, port };
+    expect((await send(standby.port, { method: 'POST' }, 'password')).status).toBe(200);
+    expect(recorded).toMatch(/^(?!.*(password|HTTP)).+/s);
+
+    const stranger = await proxyFor(remote, { peerSockets: socketsWith(2) });
+    expect(await stranger.proxy.probe(remote)).toContain('another secret');
+    standby.router.route = { ...remote, peerHost: null };
+    const plain = send(standby.port, { method: 'POST' }, 'password');
+    expect([await isPending(plain), seen.length]).toEqual([true, 1]);
+    // Beside launchers of 0.12.
+    active.router.encrypts = false;
+    expect((await plain).status).toBe(200);
+  });
+
+  const hasAddress = Object.values(networkInterfaces())
+    .flat()
+    .some(one => one?.family === 'IPv4' && !one.internal);
+
+  test.runIf(requirement('an address beyond loopback', hasAddress))(
+    'lets only a local client reach the application from loopback',
+    async () => {
+      const { active, standby } = await setUp(({ socket }, response) =>
+        response.end(socket.remoteAddress),
+      );
+      active.router.encrypts = false;
+      const from = async (address: string) => {
+        const headers = { [FORWARDED]: 'key', 'Keep-Alive': `sender="${address} 1"` };
+        return (await send(active.port, { headers })).body;
+      };
+      for (const address of ['203.0.113.9', '10.0.0.9', '2001:db8::9']) {
+        expect([await from('127.0.0.1'), (await send(standby.port)).body]).toEqual([HOST, HOST]);
+        expect(await from(address)).toMatch(/^(?!127\.)\d/);
+      }
+    },
+  );
+
+  test('rule 12: releases held requests in a window that grows, also if none is answered', async () => {
+    const { active, local, seen } = await setUp(() => {});
+    const { router } = active;
+    router.route = null;
+    for (let i = 0; i < 60; i++) raw(active.port, GET);
+    await pause(QUIET_MS);
+    router.route = local;
+    router.onTick();
+    expect(local.requests.all.size).toBeLessThanOrEqual(2);
+    await expect.poll(() => seen.length).toBe(60);
+  });
+
+  test('closes the longest idle connection at its limit, and none with a request', async () => {
+    const waiting: http.ServerResponse[] = [];
+    const { active } = await setUp(
+      ({ url }, response) => (url === '/wait' ? waiting.push(response) : response.end('ok')),
+      { socketsMax: 6 },
+    );
+    const busy = raw(active.port, GET.replace('/', '/wait'));
+    await expect.poll(() => waiting.length).toBe(1);
+    const clients = [];
+    for (let i = 0; i < 4; i++) {
+      const client = raw(active.port, GET);
+      await expect.poll(() => client.received).toMatch(/ok$/);
+      clients.push(client);
+    }
+    await Promise.all(clients.slice(0, 2).map(({ closed }) => closed));
+    waiting[0]!.end('late');
+    await expect.poll(() => busy.received).toMatch(/late$/);
+    expect(clients.slice(2).map(({ socket }) => socket.closed)).toEqual([false, false]);
+  });
+
+  test('answers 408 to a head that takes a minute, and closes a connection that stays idle', async () => {
+    const { active } = await setUp();
+    const [slow, idle] = [raw(active.port, 'GET / HTT'), raw(active.port, GET)];
+    await expect.poll(() => idle.received).toMatch(/ok$/);
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + 61_000);
+    await slow.closed;
+    expect([slow.received.slice(9, 12), idle.socket.closed]).toEqual(['408', false]);
+    clock.mockImplementation(() => now() + 621_000);
+    await idle.closed;
+    clock.mockRestore();
   });
 
   test('survives requests and answers that are no HTTP', async () => {

@@ -186,6 +186,87 @@ describe('the succession', () => {
   });
 });
 
+describe('rule 18', () => {
+  const reporting = (world: VirtualLaunchers) =>
+    world.machines.filter(one =>
+      launcherOf(one).problems.some(({ name }) => name === 'PORT_BLOCKED'),
+    );
+  const readyIn = (world: VirtualLaunchers) =>
+    world.machines.filter(one => launcherOf(one).isReady);
+
+  test('an active node that the others cannot reach yields, and is passed over later', async () => {
+    await using world = await serving();
+    const first = world.active!;
+    world.isPortBlocked = (_, to) => to === first.id;
+    await world.until(() => world.active && world.active !== first, 20_000);
+    await world.clock.advance(5000);
+    expect([reporting(world).length, readyIn(world).length]).toEqual([2, 3]);
+    // The node that has yielded is then the first to wait.
+    for (let i = 0; i < 2; i++) {
+      await world.deploy(world.active!, 'v1');
+      await world.clock.advance(20_000);
+    }
+    expect(world.starts.slice(1).map(({ node }) => node)).not.toContain(first.id);
+    expect(await counterOf(world)).toBe(1);
+    world.isPortBlocked = () => false;
+    await world.until(() => reporting(world).length === 0, 5000);
+  });
+
+  test.each([
+    ['one standby is blocked', (from: number, standby: number) => from === standby, 2],
+    ['all ports are blocked', () => true, 1],
+  ])(
+    'the application stays if %s, and such a standby is not ready',
+    async (_, isBlocked, ready) => {
+      await using world = await serving();
+      const [standby] = world.standbys;
+      world.isPortBlocked = from => isBlocked(from, standby!.id);
+      await world.clock.advance(30_000);
+      expect([world.starts.length, readyIn(world).length]).toEqual([1, ready]);
+      expect(reporting(world)).toContain(standby);
+      expect(world.log.join('\n')).toMatch(/PORT_BLOCKED.*can't connect to .*: refused/);
+      expect(healthOf(world, world.active!).problems).toContainEqual(
+        expect.objectContaining({ name: 'PORT_BLOCKED' }),
+      );
+    },
+  );
+
+  test('the application stays if the only two nodes that run miss each other', async () => {
+    await using world = await serving();
+    await world.stop(world.standbys[0]!);
+    await world.clock.advance(3000);
+    world.isPortBlocked = () => true;
+    await world.clock.advance(30_000);
+    expect(world.starts).toHaveLength(1);
+  });
+
+  test('a lost node is no blocked port, so the standbys stay ready and hold their requests', async () => {
+    await using world = await serving();
+    const lost = world.active!;
+    await world.clock.advance(9000);
+    world.isolate(lost, true);
+    world.isPortBlocked = (from, to) => from === lost.id || to === lost.id;
+    await world.clock.advance(30_000);
+    expect(world.log.join('\n')).not.toContain("can't connect");
+  });
+
+  test('a node whose application fails to start costs one attempt in ten minutes', async () => {
+    await using world = await serving();
+    const first = world.active!;
+    for (const one of world.standbys)
+      one.process!.site.start = () => Promise.reject(new Error('no'));
+    world.isPortBlocked = (_, to) => to === first.id;
+    await world.clock.advance(90_000);
+    expect([world.starts.length, world.active]).toEqual([2, first]);
+  });
+
+  test('a standby forwards with the encryption of the peers', async () => {
+    await using world = await serving();
+    const { route, encrypts } = launcherOf(world.standbys[0]!);
+    expect([route, encrypts]).toMatchObject([{ peerHost: expect.any(String) }, true]);
+  });
+});
+
 test('every node reports a member that alone lacks the backup location', async () => {
   await using world = await started(3, ({ machines }) => {
     for (const machine of machines) machine.hasBackups = machine.id !== 2;

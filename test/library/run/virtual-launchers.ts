@@ -45,6 +45,7 @@ export class VirtualLaunchers implements World {
   readonly cluster: DevCluster<SqliteDatabase>;
   /** For the launchers that start from now on. */
   electionMs = 1000;
+  isPortBlocked = (_from: number, _to: number) => false;
   #calls = 0;
 
   constructor(seed: number, size = 3) {
@@ -109,7 +110,12 @@ export class VirtualLaunchers implements World {
       stopMs: STOP_MS,
       newKey,
     };
-    const launcher = new Launcher({ node, site, settings });
+    const probe = async ({ port }: { port: number }) => {
+      await pause(this.clock, 2);
+      const isOpen = this.machines[port - 1]!.process !== null && !this.isPortBlocked(id, port);
+      return isOpen ? null : 'refused';
+    };
+    const launcher = new Launcher({ node, site, settings, probe });
     portOf(node).application = launcher;
     Object.assign(machine, { release, process: { launcher, site } });
   }

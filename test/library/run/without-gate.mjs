@@ -6,7 +6,7 @@ registerHooks({
   load(url, context, next) {
     const loaded = next(url, context);
     const text = String(loaded.source);
-    const call = 'gate?.pass(this.#ticket)';
+    const call = 'gate.pass(this.#ticket)';
     return text.includes(call) ? { ...loaded, source: text.replace(call, 'null') } : loaded;
   },
 });

@@ -158,6 +158,7 @@ test('every problem is raised here, but for those of mixed-service.proof.test.ts
     'APPLICATION_DOWN',
     'FILE_SET_ASIDE',
     'LINK_ONE_WAY',
+    'PORT_BLOCKED',
     'RELEASE_FAILED',
     'ROLLOUT_UNFINISHED',
     'SIZE_MISMATCH',

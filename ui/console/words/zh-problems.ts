@@ -159,6 +159,10 @@ const PROBLEMS: Record<ProblemName, Entry> = {
     '该节点在 --file 的路径上发现了不属于本集群的数据库，并已将其移走。',
     '如果该文件中是你需要的数据，请用 kontiki replace 载入它。之后请删除该文件，或把它移到别处。',
   ],
+  PORT_BLOCKED: [
+    '该节点无法连接另一个正在运行的节点的客户端端口。当那个节点是活动节点时，本节点的请求会等待，本节点也不会就绪。',
+    '请在防火墙或网络策略中允许各节点访问彼此的 --port，并检查那个节点的 HOST。',
+  ],
   SIZE_MISMATCH: [
     '集群的成员与声明的成员不一致。',
     '请启动缺少的成员，或修正声明的列表。在 Kubernetes 上请用 helm upgrade 而不是 kubectl scale 调整规模。',

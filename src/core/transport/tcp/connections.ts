@@ -52,6 +52,8 @@ export interface DialTarget {
   readonly purpose: HelloPurpose;
   /** Used instead of looking up `host`, which the peer's certificate must still name. */
   readonly ip?: string | undefined;
+  /** The host that the peer's certificate must name, if that is not `host`. */
+  readonly certifiedHost?: string;
 }
 
 /** The id that a peer claims, and the key that it has proved to hold. */

@@ -2,13 +2,14 @@
 
 import { getHeapStatistics } from 'node:v8';
 import { certificateValidity } from '../../../core/base/system-certificate.ts';
+import { descriptorsMax } from '../../../core/base/system-descriptors.ts';
 import { systemHost } from '../../../core/base/system-host.ts';
-import { memoryLimitBytes, processFacts } from '../../../core/base/system-memory.ts';
+import { memoryLimitBytes, processFacts, residentBytes } from '../../../core/base/system-memory.ts';
 import { BcryptThread } from '../access/system-bcrypt.ts';
 import { systemJwt } from '../access/system-jwt.ts';
 import { AuditFile } from '../audit/system-audit-file.ts';
 import { memoryBudget, oldSpaceBytes } from '../config/memory-budget.ts';
-import { descriptorsMax, openDescriptors } from '../system/descriptors.ts';
+import { openDescriptors } from '../system/descriptors.ts';
 import type { MemberHost } from './host.ts';
 
 const heapBytes = getHeapStatistics().heap_size_limit;
@@ -34,7 +35,7 @@ export const systemMemberHost: MemberHost = {
     const { user, system } = process.cpuUsage();
     const cpuSeconds = (user + system) / 1e6;
     return {
-      memoryBytes: process.memoryUsage.rss(),
+      memoryBytes: residentBytes(),
       startedAtMs: Date.now() - 1000 * process.uptime(),
       cpuSeconds,
       openDescriptors: openDescriptors(),

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { ConnectionLimiter, clientSocketsMax, parseLimits } from './descriptors.ts';
+import { clientSocketsMax, parseLimits } from '../../../core/base/system-descriptors.ts';
+import { ConnectionLimiter } from './descriptors.ts';
 
 class Socket extends EventEmitter {
   destroyed = false;

@@ -11,6 +11,12 @@ export type Offer =
   /** Its folder shows that it has belonged to a cluster with data. */
   | { readonly kind: 'earlier' };
 
+/** The address of a launcher's proxy. */
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
 export interface LauncherRecord {
   readonly release: string;
   readonly hasBackups: boolean;
@@ -21,14 +27,15 @@ export interface LauncherRecord {
   /** An operator has given it a file that replaces the database. */
   readonly replaces?: true;
   readonly offer?: Offer | undefined;
+  /** Absent before cluster format 13, like `unreached`. */
+  readonly address?: Address;
+  /** The launchers to whose address it can't connect. */
+  readonly unreached?: readonly NodeId[];
 }
 
-export interface Serving {
+export interface Serving extends Address {
   readonly epoch: number;
   readonly node: NodeId;
-  /** The address of its proxy. */
-  readonly host: string;
-  readonly port: number;
   /** A random string, by which it recognizes the requests that other launchers forward. */
   readonly key: string;
 }
@@ -90,6 +97,14 @@ export function registered(
 
 export function offered(id: NodeId, offer: Offer): RosterChange {
   return withLauncher(id, own => ({ ...own, offer }));
+}
+
+export function reporting(
+  id: NodeId,
+  address: Address,
+  unreached: readonly NodeId[],
+): RosterChange {
+  return withLauncher(id, own => ({ ...own, address, unreached }));
 }
 
 export function replacing(id: NodeId, isWanted: boolean): RosterChange {

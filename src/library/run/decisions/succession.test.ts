@@ -1,6 +1,19 @@
 import { describe, expect, test } from 'vitest';
-import { EMPTY_ROSTER, failed, type RosterChange, registered, served } from './roster.ts';
-import { campaigns, isProven, keepsElection, type SuccessionFacts } from './succession.ts';
+import {
+  EMPTY_ROSTER,
+  failed,
+  type RosterChange,
+  registered,
+  reporting,
+  served,
+} from './roster.ts';
+import {
+  campaigns,
+  isCutOff,
+  isProven,
+  keepsElection,
+  type SuccessionFacts,
+} from './succession.ts';
 
 const ALL = [1, 2, 3];
 const FAILURE = { node: '1', release: 'v2', at: 0, reason: 'exited', exitCode: 1 };
@@ -37,5 +50,21 @@ describe('rule 13', () => {
   test('a release that was superseded before its first start does not run, and holds up no rollout', () => {
     const facts = factsOf(1, [...V1, starts(1, 'v2'), starts(2, 'v3'), serves(2, 'v3')]);
     expect([campaigns(facts), isProven(facts)]).toEqual([false, true]);
+  });
+});
+
+describe('rule 18', () => {
+  const misses = (id: number, ...others: number[]) => reporting(id, { host: '', port: 0 }, others);
+
+  test.each<[string, RosterChange[], number[], boolean]>([
+    ['both others miss it', [misses(2, 1), misses(3, 1)], ALL, true],
+    ['one of two misses it', [misses(2, 1)], ALL, false],
+    ['the only other that runs misses it', [misses(2, 1)], [1, 2], true],
+    ['only a node that has stopped misses it', [misses(3, 1)], [1, 2], false],
+    ['only one other can be reached', [misses(2, 1, 3), misses(3, 1)], ALL, true],
+    ['no other can be reached', [misses(2, 1, 3), misses(3, 1, 2)], ALL, false],
+    ['the other has another release', [starts(2, 'v2'), misses(2, 1)], [1, 2], false],
+  ])('whether node 1 yields if %s', (_, changes, queue, expected) => {
+    expect(isCutOff({ ...factsOf(1, [...V1, ...changes]), queue })).toBe(expected);
   });
 });

@@ -313,7 +313,12 @@ export class Epoch {
   #setRoute(route: LocalRoute | null): void {
     const before = this.route;
     this.route = route;
-    if (route !== null) onAbort(this.#ended.signal, () => route.requests.cut('all'));
+    if (route !== null)
+      onAbort(this.#ended.signal, () => {
+        // First, so that no held request takes the place of one that is cut.
+        this.#setRoute(null);
+        route.requests.cut('all');
+      });
     if (route !== before) this.#parts.routeChanged();
   }
 }

@@ -3,7 +3,7 @@
 
 import { onAbort } from '../../../core/base/abort.ts';
 import type { RosterChange } from '../decisions/roster.ts';
-import type { PageWriter } from '../state/page-writer.ts';
+import { Deposed, type PageWriter } from '../state/page-writer.ts';
 import type { Changes } from './site.ts';
 
 export interface GateParts {
@@ -43,6 +43,11 @@ export class Gate {
     onAbort(signal, () => {
       for (const { reject } of this.#waiters.splice(0)) reject(signal.reason);
     });
+  }
+
+  /** Whether it has closed because another node has taken over. */
+  get isDeposed(): boolean {
+    return this.#parts.ended.signal.reason instanceof Deposed;
   }
 
   /** Rule 4: replicates what the start has changed, as one batch with this change of the roster. */

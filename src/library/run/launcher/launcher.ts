@@ -6,6 +6,7 @@ import { messageOf } from '../../../core/base/errors.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import { unreachable } from '../../../core/raft/assert.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
+import { localProblem } from '../../../shared/health/problems.ts';
 import type { ApplicationFacts } from '../../../shared/health/report.ts';
 import { type Candidate, portOf } from '../../node/runtime/application-port.ts';
 import { EMPTY_ROSTER, failed, type Roster, registered, replacing } from '../decisions/roster.ts';
@@ -13,6 +14,7 @@ import {
   awaitedMembers,
   campaigns,
   hasNewRelease,
+  isCutOff,
   isProven,
   keepsElection,
   mayRun,
@@ -26,9 +28,11 @@ import { ELECTION, Epoch, type EpochParts, leaseMsOf, type Outcome } from './epo
 import { FileChecks } from './file-checks.ts';
 import { FileKeeper } from './file-keeper.ts';
 import { problemsOf, statusOf } from './launcher-status.ts';
+import { PortChecks, type PortChecksParts } from './port-checks.ts';
 import type { Route, Router } from './route.ts';
 
-export type LauncherParts = Pick<EpochParts, 'node' | 'site' | 'settings'>;
+export type LauncherParts = Pick<EpochParts, 'node' | 'site' | 'settings'> &
+  Pick<PortChecksParts, 'probe'>;
 
 /** One request for the election, from its proposal to its release. */
 interface Campaign {
@@ -49,6 +53,8 @@ type State =
   | { readonly kind: 'stopped' };
 
 const TICK_MS = 50;
+/** Each time restarts the application, and the launcher that takes over may fail to start it. */
+const YIELD_EVERY_MS = 600_000;
 const REGISTER_RETRY_MS = 1000;
 
 export class Launcher implements Router {
@@ -60,6 +66,7 @@ export class Launcher implements Router {
   readonly #keeper: FileKeeper;
   readonly #checks: FileChecks;
   readonly #chores: ElectionChores;
+  readonly #ports: PortChecks;
   readonly #timer: Timer;
   readonly #stopping = new AbortController();
   #state: State = { kind: 'registering' };
@@ -71,6 +78,9 @@ export class Launcher implements Router {
   #isOnTrial = false;
   #failures = 0;
   #retryAt = 0;
+  #yieldAt = 0;
+  /** The route to the active launcher, as of the last tick. */
+  #forwarding: Route | null = null;
 
   constructor(given: LauncherParts) {
     const { node, site } = given;
@@ -89,6 +99,9 @@ export class Launcher implements Router {
       routeChanged: () => this.onTick(),
     };
     this.#chores = new ElectionChores(node);
+    const own = { host: given.settings.host, port: given.settings.port };
+    const { signal } = this.#stopping;
+    this.#ports = new PortChecks({ node, state, own, clock, signal, probe: given.probe });
     this.#heldAt = clock.now();
     this.failed.catch(() => {});
     this.#timer = every(clock, TICK_MS, () => this.#tick());
@@ -97,8 +110,11 @@ export class Launcher implements Router {
 
   get route(): Route | null {
     if (this.#state.kind === 'running') return this.#state.epoch.route;
-    const { serving } = this.#roster;
-    return serving?.epoch === this.epoch && serving.node !== this.#parts.node.id ? serving : null;
+    return this.#forwarding?.epoch === this.epoch ? this.#forwarding : null;
+  }
+
+  get encrypts(): boolean {
+    return this.#ports.encrypts;
   }
 
   get epoch(): number {
@@ -112,6 +128,8 @@ export class Launcher implements Router {
 
   get isReady(): boolean {
     const { node } = this.#parts;
+    const { route } = this;
+    if (route && !route.gate && this.#ports.problemWith(route.node) !== null) return false;
     const isWilling = this.#isRegistered && !this.#stopping.signal.aborted;
     return isWilling && node.health().isReady && isProven(this.#facts()) && !this.#keepsCrashing;
   }
@@ -123,7 +141,11 @@ export class Launcher implements Router {
 
   get problems(): LocalProblem[] {
     const { node, site } = this.#parts;
-    return problemsOf(this.#facts(), portOf(node).nameOf, site.file);
+    const unreached = this.#queue.flatMap(one => this.#ports.problemWith(one.node) ?? []);
+    return [
+      ...problemsOf(this.#facts(), portOf(node).nameOf, site.file),
+      ...localProblem('PORT_BLOCKED', unreached.length > 0 && unreached.join(' ')),
+    ];
   }
 
   /** Rule 9: a sole member keeps its epoch through a pause. */
@@ -216,6 +238,7 @@ export class Launcher implements Router {
     if (this.#isRegistered && this.#refresh()) {
       this.#chores.run();
       this.#checkFile();
+      this.#ports.run(this.#roster, this.#queue);
       this.#decide();
     }
     this.onTick();
@@ -228,6 +251,11 @@ export class Launcher implements Router {
     if (holder !== node.id || this.#state.kind === 'running') this.#heldAt = clock.now();
     try {
       this.#roster = state.roster;
+      const { serving } = this.#roster;
+      const isOther = serving !== null && serving.node !== node.id;
+      this.#forwarding = isOther
+        ? { ...serving, ...this.#ports.portOf(serving.node, serving) }
+        : null;
       this.#hasData ||= state.pointer.batch > 0;
       return true;
     } catch {
@@ -265,7 +293,7 @@ export class Launcher implements Router {
         if (!isWilling || !campaigns(facts)) this.#withdraw();
         return;
       case 'running':
-        if (!keepsElection(facts)) this.#withdraw();
+        if (!keepsElection(facts) || this.#yields(facts)) this.#withdraw();
         return;
       case 'registering':
       case 'stopped':
@@ -273,6 +301,18 @@ export class Launcher implements Router {
       default:
         unreachable(state);
     }
+  }
+
+  /** Rule 18. */
+  #yields(facts: SuccessionFacts): boolean {
+    const { clock, log } = this.#parts;
+    if (clock.now() < this.#yieldAt || !this.#ports.isRecorded || !isCutOff(facts)) return false;
+    this.#yieldAt = clock.now() + YIELD_EVERY_MS;
+    log(
+      'warn',
+      "most other nodes can't connect to this node's client port, so it hands the application over",
+    );
+    return true;
   }
 
   #withdraw(): void {
@@ -303,7 +343,7 @@ export class Launcher implements Router {
   async #won(lock: Lock, campaign: Campaign): Promise<void> {
     if (!this.#refresh() || this.#stopping.signal.aborted) return;
     const facts = this.#facts();
-    if (!campaigns(facts) || !keepsElection(facts)) return;
+    if (!campaigns(facts) || !keepsElection(facts) || isCutOff(facts)) return;
     // A takeover that fails is not repeated, because each attempt stops the application that works.
     this.#isOnTrial ||= hasNewRelease(facts.roster, facts.self);
     const epoch = new Epoch(this.#parts, lock);

@@ -4,21 +4,29 @@ import type { Serving } from '../decisions/roster.ts';
 import type { Gate } from './gate.ts';
 import type { OpenRequests } from './open-requests.ts';
 
+/** The port of another launcher's proxy. */
+export interface LauncherPort extends Pick<Serving, 'node' | 'host' | 'port'> {
+  /** The host of its peer address, which its certificate names. Null while the launchers do not encrypt. */
+  readonly peerHost: string | null;
+}
+
 export interface LocalRoute extends Omit<Serving, 'node'> {
   readonly gate: Gate;
   readonly requests: OpenRequests;
 }
 
 /** With a gate, its address is that of this node's application. Otherwise it is that of the active launcher. */
-export type Route = LocalRoute | (Serving & { readonly gate?: undefined });
+export type Route = LocalRoute | (Serving & LauncherPort & { readonly gate?: undefined });
 
 export interface Router {
   /** Null while no application serves. */
   readonly route: Route | null;
   /** The token of the election's holder; 0 if it has none. */
   readonly epoch: number;
+  /** Whether the launchers use and demand the encryption of the peers, if those have one. */
+  readonly encrypts: boolean;
   readonly isLive: boolean;
   readonly isReady: boolean;
-  /** Is called often, and whenever `route` may have changed. */
+  /** Is called every 50 ms, and whenever `route` may have changed. */
   onTick: () => void;
 }

@@ -1,87 +1,113 @@
 // Passes the bytes of an answer to a client, each piece once the gate allows it.
 
-import type { Readable, Writable } from 'node:stream';
+import type { Socket } from 'node:net';
+import { addPiece, lastChunk } from './headers.ts';
+import { type Parts, writeParts } from './output.ts';
+import type { Upstream } from './upstreams.ts';
 
 /** The source is paused while this much waits for the gate. */
 const HELD_BYTES_MAX = 256 * 1024;
 
 export interface RelayParts {
-  readonly source: Readable;
-  readonly target: Writable;
-  /** As Gate.pass(). */
-  pass(): Promise<void> | null;
-  /** Writes the head. `isAlone` says that nothing of the body goes with it. */
-  begin(isAlone: boolean): void;
-  end(): void;
-  fail(): void;
+  readonly source: Upstream;
+  readonly target: Socket;
+  /** Whether the client gets the body in chunks. */
+  readonly isChunked: boolean;
+  /** As Gate.pass(). Null on a standby, whose answers have passed the active node's gate. */
+  readonly pass: (() => Promise<void> | null) | null;
+  /** Is called when the head leaves. */
+  head(): string;
+  /** The system has taken the last bytes. */
+  flushed(isWhole: boolean): void;
+  /** The gate has closed for good. */
+  refused(): void;
 }
 
 export class Relay {
+  /** Whether the client has got any of the answer. */
+  hasBegun = false;
+  /** Whether the last piece has passed the gate. */
+  hasPassed = false;
   readonly #parts: RelayParts;
-  #pieces: Buffer[] = [];
-  #bytes = 0;
-  #hasBegun = false;
-  #hasEnded = false;
+  #held: Parts = [];
+  #heldBytes = 0;
+  #end: 'whole' | 'broken' | null = null;
   #isBusy = false;
+  #isCancelled = false;
 
   constructor(parts: RelayParts) {
     this.#parts = parts;
-    const { source, target } = parts;
-    source.on('data', (piece: Buffer) => {
-      this.#pieces.push(piece);
-      this.#bytes += piece.length;
-      if (this.#bytes > HELD_BYTES_MAX) source.pause();
-      this.#schedule();
-    });
-    source.on('end', () => {
-      this.#hasEnded = true;
-      this.#schedule();
-    });
-    target.on('drain', () => this.#resume());
+  }
+
+  /** Whether nothing more comes from the source. */
+  get hasEnded(): boolean {
+    return this.#end !== null;
+  }
+
+  /** Takes what has arrived of the body. Throws an InvalidMessage. */
+  read(): void {
+    const { source, isChunked } = this.#parts;
+    const { reader } = source;
+    for (let piece = reader.piece(); piece !== null; piece = reader.piece()) {
+      addPiece(this.#held, piece, isChunked);
+      this.#heldBytes += piece.length;
+    }
+    if (reader.isAtHead) return this.end('whole');
+    this.#schedule();
+    this.adjustFlow();
+  }
+
+  end(how: 'whole' | 'broken'): void {
+    if (this.#end !== null) return;
+    const { source, isChunked } = this.#parts;
+    this.#end = how;
+    if (how === 'whole' && isChunked) this.#held.push(lastChunk(source.reader.trailers, true));
     this.#schedule();
   }
 
-  /** Waits for the end of the turn, so that a short answer passes the gate whole, and leaves in one write. */
+  cancel(): void {
+    this.#isCancelled = true;
+  }
+
+  adjustFlow(): void {
+    const { source, target } = this.#parts;
+    // By then the source may belong to another request.
+    if (this.#end !== null || this.#isCancelled) return;
+    if (target.writableNeedDrain || this.#heldBytes > HELD_BYTES_MAX) source.socket.pause();
+    else if (source.socket.isPaused()) source.socket.resume();
+  }
+
+  /** Waits for the end of the turn, so that the answers of one turn share a batch. */
   #schedule(): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    setImmediate(() => this.#flush());
+    if (this.#parts.pass === null) this.#flush();
+    else setImmediate(() => this.#flush());
   }
 
   #flush(): void {
-    const [pieces, isLast] = [this.#pieces, this.#hasEnded];
-    this.#pieces = [];
-    const wait = this.#parts.pass();
-    if (wait === null) this.#write(pieces, isLast);
-    else wait.then(() => this.#write(pieces, isLast), this.#parts.fail);
+    if (this.#isCancelled) return;
+    const [held, bytes, end] = [this.#held, this.#heldBytes, this.#end];
+    this.#held = [];
+    const wait = this.#parts.pass?.() ?? null;
+    if (wait === null) return this.#write(held, bytes, end);
+    const refused = () => this.#isCancelled || this.#parts.refused();
+    wait.then(() => this.#write(held, bytes, end), refused);
   }
 
-  #write(pieces: readonly Buffer[], isLast: boolean): void {
-    const { target, begin, end, fail } = this.#parts;
-    if (target.destroyed || target.writableEnded) return;
-    target.cork();
-    try {
-      if (!this.#hasBegun) begin(pieces.length === 0 && !isLast);
-      this.#hasBegun = true;
-      for (const piece of pieces) {
-        this.#bytes -= piece.length;
-        target.write(piece);
-      }
-      if (isLast) return end();
-    } catch {
-      // Node refuses to send some of the statuses and headers that it accepts.
-      return fail();
-    } finally {
-      target.uncork();
+  #write(parts: Parts, bytes: number, end: 'whole' | 'broken' | null): void {
+    if (this.#isCancelled) return;
+    const { target, head, flushed } = this.#parts;
+    if (!this.hasBegun) parts.unshift(head());
+    this.hasBegun = true;
+    if (end !== null) {
+      this.hasPassed = true;
+      return writeParts(target, parts, () => this.#isCancelled || flushed(end === 'whole'));
     }
+    if (parts.length > 0) writeParts(target, parts);
+    this.#heldBytes -= bytes;
     this.#isBusy = false;
-    if (this.#pieces.length > 0 || this.#hasEnded) this.#schedule();
-    this.#resume();
-  }
-
-  #resume(): void {
-    const { source, target } = this.#parts;
-    if (target.writableNeedDrain) source.pause();
-    else if (this.#bytes <= HELD_BYTES_MAX) source.resume();
+    if (this.#held.length > 0 || this.#end !== null) this.#schedule();
+    this.adjustFlow();
   }
 }

@@ -1,0 +1,72 @@
+// Decides how a connection for a route is made: from which address to the application, and with which encryption to a launcher.
+
+import { isIP } from 'node:net';
+import { messageOf } from '../../../core/base/errors.ts';
+import { tlsProblem } from '../../../core/tls/problems.ts';
+import { isLoopback } from '../../../core/transport/address.ts';
+import { KEEP_ALIVE_MS, lookupFor, type SocketLayer } from '../../../core/transport/tcp/sockets.ts';
+import type { LauncherPort, LocalRoute } from '../launcher/route.ts';
+import { type Sender, SourceAddresses } from './sender.ts';
+import { type Destination, ReadingSocket } from './upstreams.ts';
+
+/** For a connection to another launcher, with its handshake. */
+export const LAUNCHER_CONNECT_MS = 3000;
+
+export class Destinations {
+  readonly #peerSockets: SocketLayer | null;
+  readonly #sources: SourceAddresses;
+
+  /** @param peerSockets Null if the peers have no encryption. */
+  constructor(peerSockets: SocketLayer | null, sources = new SourceAddresses()) {
+    this.#peerSockets = peerSockets;
+    this.#sources = sources;
+  }
+
+  /** Only a client on loopback reaches the application from loopback. */
+  application(route: LocalRoute, sender: Sender, arrival: string): Destination {
+    const { key, port } = route;
+    const isLocal = isLoopback(sender.address);
+    const dial = (ready: () => void) => {
+      const socket = new ReadingSocket().setNoDelay(true);
+      if (isLocal) return socket.connect({ host: route.host, port }, ready);
+      const localAddress = this.#sources.choose(sender, arrival, route.host);
+      if (localAddress === undefined)
+        return socket.destroy(new Error('this machine has no address beyond loopback'));
+      const host = isIP(localAddress) === 6 ? '::1' : '127.0.0.1';
+      return socket.connect({ host, port, localAddress }, ready);
+    };
+    const from = isLocal ? 'local' : `${sender.isPrivate} ${arrival}`;
+    return { name: `${key} ${port} ${from}`, isApplication: true, dial };
+  }
+
+  launcher({ node, host, port, peerHost }: LauncherPort): Destination {
+    const target = { host, port, peer: node, purpose: 'question' } as const;
+    const sockets = this.#peerSockets;
+    const isSecure = sockets !== null && peerHost !== null;
+    const dial = (ready: () => void) =>
+      isSecure
+        ? sockets.dial({ ...target, certifiedHost: peerHost }, ready)
+        : new ReadingSocket()
+            .setNoDelay(true)
+            .setKeepAlive(true, KEEP_ALIVE_MS)
+            .connect({ host, port, lookup: lookupFor(target) }, ready);
+    return { name: `${host} ${port} ${isSecure}`, isApplication: false, dial };
+  }
+
+  /** Resolves to the reason why no connection to that launcher can be made, or to null. */
+  probe(other: LauncherPort): Promise<string | null> {
+    const { promise, resolve } = Promise.withResolvers<string | null>();
+    const late = `no connection within ${LAUNCHER_CONNECT_MS / 1000} s`;
+    const timer = setTimeout(resolve, LAUNCHER_CONNECT_MS, late).unref();
+    const socket = this.launcher(other).dial(() => resolve(null));
+    socket.unref().on('error', error => resolve(connectProblem(error)));
+    return promise.finally(() => {
+      clearTimeout(timer);
+      socket.destroy();
+    });
+  }
+}
+
+function connectProblem(error: Error): string {
+  return tlsProblem(error) ?? messageOf(error);
+}

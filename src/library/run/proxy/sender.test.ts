@@ -1,0 +1,72 @@
+import type { networkInterfaces } from 'node:os';
+import { expect, test } from 'vitest';
+import { lastChunk, requestHead } from './headers.ts';
+import { requestOf } from './heads.ts';
+import { forwardedSender, SourceAddresses, senderAt, senderLine } from './sender.ts';
+
+const fieldsOf = (lines: readonly string[]) =>
+  lines.map(line => ({ name: line.split(':')[0]!.toLowerCase(), line: `${line.trim()}\r\n` }));
+const requestWith = (...lines: string[]) =>
+  requestOf({ firstLine: 'GET / HTTP/1.1\r\n', fields: fieldsOf(lines) });
+const passed = (address: string, lines: readonly string[]) =>
+  requestHead(requestWith(...lines), senderAt(address), '')
+    .split('\r\n')
+    .slice(1, -3);
+
+const CLAIMS = [
+  ...['X-Forwarded-For: 127.0.0.1', 'x-forwarded-host: other', 'Forwarded: for=127.0.0.1'],
+  ...['X-Real-IP: 127.0.0.1', 'X_Forwarded_For: 127.0.0.1', 'X-Forwarded-Prefix: /other'],
+  ...['Client-IP: 127.0.0.1', 'X-Forwarded-User: root'],
+];
+const KEPT = ['X-Forwarded-Proto: https', 'X-Forwarded-Ssl: on', 'CF-Connecting-IP: 192.0.2.7'];
+
+test.each([
+  '127.0.0.1',
+  '::1',
+  '::ffff:10.1.2.3',
+  '172.31.0.1',
+  '100.64.0.1',
+  'fd00::1',
+  'fe80::1%eth0',
+])('the forwarded headers of the private sender %s are passed on as they are', address =>
+  expect(passed(address, [...CLAIMS, ...KEPT])).toEqual([...CLAIMS, ...KEPT]),
+);
+
+test.each(['203.0.113.9', '172.32.0.1', '2001:db8::1', 'unknown'])(
+  'those of the public sender %s are replaced, except for the scheme',
+  address => {
+    const once = passed(address, [...CLAIMS, ...KEPT]);
+    expect(once).toEqual([...KEPT, `X-Forwarded-For: ${address}`]);
+    expect(passed(address, once)).toEqual(once);
+  },
+);
+
+test('trailers can claim no more than headers', () => {
+  const trailers = fieldsOf([...CLAIMS, 'Sum: 1', 'Content-Length: 1', 'Kontiki-Forwarded: a']);
+  expect(lastChunk(trailers, false)).toBe('0\r\nSum: 1\r\n\r\n');
+});
+
+test('the active launcher learns the sender from a standby, and not from its client', () => {
+  const sender = senderAt('::ffff:203.0.113.9');
+  const forged = senderLine(senderAt('127.0.0.1'));
+  const head = requestHead(requestWith(forged), sender, senderLine(sender));
+  expect(forwardedSender(requestWith(...head.split('\r\n').slice(1, -2)))).toEqual(sender);
+  const of012 = requestWith('X-Forwarded-For: 127.0.0.1, 203.0.113.9');
+  expect(forwardedSender(of012)).toMatchObject({ address: '203.0.113.9', isPrivate: false });
+});
+
+test.each([
+  // The machine's addresses, the sender, the address of arrival, and the choice.
+  [['172.17.0.1', '10.0.0.1'], '10.0.0.9', '::ffff:10.0.0.1', '10.0.0.1'],
+  [['10.0.0.1', '192.0.2.1'], '203.0.113.9', '10.0.0.1', '192.0.2.1'],
+  [['10.0.0.1'], '203.0.113.9', '127.0.0.1', '10.0.0.1'],
+  [['2001:db8::1', '10.0.0.1'], '2001:db8::9', '2001:db8::1', '10.0.0.1'],
+  [['fe80::1', 'fd00::1'], 'fd00::9', 'fe80::1%eth0', 'fd00::1'],
+  [[], '203.0.113.9', '127.0.0.1', undefined],
+])('with %j, %s at %s reaches the application from %s', (own, sender, arrival, expected) => {
+  const addresses = ['127.0.0.1', '::1', ...own].map(address => ({ address }));
+  const sources = new SourceAddresses((() => ({
+    all: addresses,
+  })) as never as typeof networkInterfaces);
+  expect(sources.choose(senderAt(sender), arrival, '127.0.0.1')).toBe(expected);
+});

@@ -1,0 +1,96 @@
+// The client's connection on which a request has reached its first launcher, and the address from which the application gets it.
+
+import { randomBytes } from 'node:crypto';
+import { BlockList, isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { isLoopback } from '../../../core/transport/address.ts';
+import { fieldValue, type Request } from './heads.ts';
+
+export interface Sender {
+  readonly address: string;
+  /** Identifies the connection in the cluster. */
+  readonly id: string;
+  /** Whether it may be a proxy of the operator's, whose forwarded headers count. */
+  readonly isPrivate: boolean;
+}
+
+const PRIVATE = new BlockList();
+for (const subnet of [
+  ...['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12'],
+  ...['192.168.0.0/16', '::1/128', 'fc00::/7', 'fe80::/10'],
+]) {
+  const [address, bits] = subnet.split('/') as [string, string];
+  PRIVATE.addSubnet(address, Number(bits), familyOf(address));
+}
+
+const PROCESS = randomBytes(6).toString('hex');
+const INTERFACES_MS = 10_000;
+let connections = 0;
+
+export function senderAt(address: string, id = `${PROCESS}-${++connections}`): Sender {
+  const plain = plainAddress(address);
+  return { address: plain, id, isPrivate: isPrivate(plain) };
+}
+
+/** It is a parameter of `Keep-Alive` because launchers of 0.12 remove that field too, so no client can forge it. */
+export function senderLine({ address, id }: Sender): string {
+  return `Keep-Alive: sender="${address} ${id}"\r\n`;
+}
+
+/** For a request that another launcher has forwarded. One of 0.12 only appends the address to X-Forwarded-For. */
+export function forwardedSender({ fields }: Request): Sender {
+  const [, address, id] =
+    /^sender="(\S+) (\S+)"$/.exec(fieldValue(fields, 'keep-alive') ?? '') ?? [];
+  const appended = () => fieldValue(fields, 'x-forwarded-for')?.split(',').at(-1)?.trim();
+  return senderAt(address ?? appended() ?? 'unknown', id);
+}
+
+export class SourceAddresses {
+  #own: string[] = [];
+  #readAt = Number.NEGATIVE_INFINITY;
+  readonly #interfaces: typeof networkInterfaces;
+
+  constructor(interfaces = networkInterfaces) {
+    this.#interfaces = interfaces;
+  }
+
+  /**
+   * Chooses an address of this machine beyond loopback, which an application may not take for a local client. It is
+   * of the application's family and private or public like the sender, as far as the machine has such an address.
+   * @param arrival The address at which the request has arrived. It is preferred among equals.
+   */
+  choose(sender: Sender, arrival: string, applicationHost: string): string | undefined {
+    const family = isIP(applicationHost);
+    const rankOf = (address: string): number =>
+      2 * Number(isIP(address) !== family) + Number(isPrivate(address) !== sender.isPrivate);
+    // A link-local address of IPv6 can't be bound without its interface.
+    const usable = [plainAddress(arrival), ...this.#addresses].filter(
+      address => isIP(address) !== 0 && !isLoopback(address) && !/^fe[89ab]/i.test(address),
+    );
+    return usable.toSorted((a, b) => rankOf(a) - rankOf(b))[0];
+  }
+
+  get #addresses(): readonly string[] {
+    if (performance.now() - this.#readAt < INTERFACES_MS) return this.#own;
+    this.#readAt = performance.now();
+    try {
+      const lists = Object.values(this.#interfaces());
+      this.#own = lists.flatMap(list => list ?? []).map(({ address }) => address);
+    } catch {
+      // A sandbox may forbid the call. The address of arrival remains.
+    }
+    return this.#own;
+  }
+}
+
+function plainAddress(address: string): string {
+  return address.replace(/^::ffff:(?=\d+\.)|%.*$/, '');
+}
+
+function isPrivate(address: string): boolean {
+  return isIP(address) !== 0 && PRIVATE.check(address, familyOf(address));
+}
+
+function familyOf(address: string): 'ipv4' | 'ipv6' {
+  return address.includes(':') ? 'ipv6' : 'ipv4';
+}

@@ -1,0 +1,147 @@
+// The proxy's connections to the application and to the active launcher, and the pool of those that are idle.
+
+import { Socket } from 'node:net';
+import { MessageReader } from './message-reader.ts';
+
+/** An application that has been blocked closes its idle connections, also those on which a request has just arrived. */
+const APPLICATION_IDLE_MS = 50;
+const LAUNCHER_IDLE_MS = 5000;
+/** The side that closes first can't bind its port again for a minute, and Linux has 28,000 ports. A reset frees it. */
+const TIME_WAIT = { ms: 60_000, countMax: 5000 };
+
+export interface Destination {
+  /** Connections of the same name are interchangeable. */
+  readonly name: string;
+  readonly isApplication: boolean;
+  dial(ready: () => void): Socket;
+}
+
+export interface UpstreamListener {
+  upstreamConnected(): void;
+  upstreamSent(): void;
+  upstreamDrained(): void;
+  /** The socket has been destroyed. */
+  upstreamEnded(error: Error | null): void;
+}
+
+type Callback = (error?: Error | null) => void;
+
+/**
+ * A server may answer and close before it has read the body, as with 403 or 413. A failed write would destroy the socket
+ * with that answer unread, so only the reading side ends the connection.
+ */
+export class ReadingSocket extends Socket {
+  override _write(chunk: unknown, encoding: BufferEncoding, done: Callback): void {
+    super._write(chunk, encoding, () => done());
+  }
+
+  override _writev(chunks: { chunk: unknown; encoding: BufferEncoding }[], done: Callback): void {
+    super._writev!(chunks, () => done());
+  }
+}
+
+export class Upstream {
+  readonly socket: Socket;
+  readonly destination: Destination;
+  readonly reader = new MessageReader();
+  /** Null while it is idle. */
+  listener: UpstreamListener | null = null;
+  isConnected = false;
+  /** The key under which it waits in the pool. */
+  key: string;
+  usableUntil = 0;
+
+  constructor(destination: Destination) {
+    this.destination = destination;
+    this.key = destination.name;
+    this.socket = destination.dial(() => {
+      this.isConnected = true;
+      this.listener?.upstreamConnected();
+    });
+    this.socket.on('data', (bytes: Buffer) => {
+      if (this.listener === null) return void this.socket.destroy();
+      this.reader.push(bytes);
+      this.listener.upstreamSent();
+    });
+    this.socket.on('drain', () => this.listener?.upstreamDrained());
+    this.socket.on('end', () => this.#ended(null)).on('error', error => this.#ended(error));
+  }
+
+  #ended(error: Error | null): void {
+    this.socket.destroy();
+    this.listener?.upstreamEnded(error);
+  }
+}
+
+export class Upstreams {
+  /** The last one of each list is the most recently used. */
+  readonly #idle = new Map<string, Upstream[]>();
+  readonly #max: number;
+  #count = 0;
+  #closed = { count: 0, since: 0 };
+
+  /** @param max At this number of connections, idle ones make room for new ones. */
+  constructor(max: number) {
+    this.#max = max;
+  }
+
+  /**
+   * @param owner Identifies the client's connection.
+   * @param isOwned Leaves the connection to that owner from now on. An application that leaves a body unread, or sends one
+   * in answer to HEAD, would otherwise mix it into another client's request or answer.
+   */
+  take(destination: Destination, owner: string, isOwned: boolean): Upstream {
+    const { name, isApplication } = destination;
+    const ownKey = isApplication ? `${name} ${owner}` : name;
+    const upstream = this.#reuse(ownKey) ?? this.#reuse(name) ?? this.#open(destination);
+    if (isOwned) upstream.key = ownKey;
+    return upstream;
+  }
+
+  release(upstream: Upstream, isReusable: boolean): void {
+    const { socket, destination, key, reader } = upstream;
+    upstream.listener = null;
+    if (!isReusable || reader.unreadBytes > 0 || !socket.writable) return void socket.destroy();
+    const idleMs = destination.isApplication ? APPLICATION_IDLE_MS : LAUNCHER_IDLE_MS;
+    upstream.usableUntil = performance.now() + idleMs;
+    if (socket.isPaused()) socket.resume();
+    const list = this.#idle.get(key);
+    if (list === undefined) this.#idle.set(key, [upstream]);
+    else list.push(upstream);
+  }
+
+  /** Closes the connections that are no longer usable at this time. */
+  closeIdle(at: number): void {
+    for (const [key, list] of this.#idle) {
+      while (list[0] !== undefined && at >= list[0].usableUntil) this.#close(list.shift()!);
+      if (list.length === 0) this.#idle.delete(key);
+    }
+  }
+
+  #reuse(key: string): Upstream | undefined {
+    const list = this.#idle.get(key);
+    for (let one = list?.pop(); one !== undefined; one = list!.pop()) {
+      if (!one.socket.destroyed && performance.now() < one.usableUntil) return one;
+      this.#close(one);
+    }
+    return undefined;
+  }
+
+  #open(destination: Destination): Upstream {
+    if (this.#count >= this.#max) this.closeIdle(Number.POSITIVE_INFINITY);
+    const upstream = new Upstream(destination);
+    this.#count += 1;
+    upstream.socket.on('close', () => this.#count--);
+    return upstream;
+  }
+
+  /** Some servers log each reset, so it is the exception. */
+  #close({ socket, destination }: Upstream): void {
+    if (socket.destroyed) return;
+    const now = performance.now();
+    if (now - this.#closed.since >= TIME_WAIT.ms) this.#closed = { count: 0, since: now };
+    if (destination.isApplication && ++this.#closed.count > TIME_WAIT.countMax)
+      socket.resetAndDestroy();
+    else socket.destroy();
+  }
+}

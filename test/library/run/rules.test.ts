@@ -180,6 +180,13 @@ describe('an epoch', () => {
     expect(machine.disk.record.leftAt?.batch).toBe(machine.disk.reached);
   });
 
+  test('rule 9: an application that hangs is killed', async () => {
+    await using world = await serving(1);
+    const application = Object.assign(applicationOf(world.active!), { isHung: true });
+    await world.clock.advance(41_000);
+    expect(application.isRunning).toBe(false);
+  });
+
   test('rule 10: the leadership follows the application, which an election does not restart', async () => {
     await using world = await serving();
     const node = world.cluster.node(world.active!.id);
@@ -254,6 +261,16 @@ describe("the user's file", () => {
     expect(world.starts[0]!.node).toBe(3);
     expect(world.storedAt(world.machines[0]!)).toEqual([41, 1, 2, 3, 4, 5]);
     expect([...world.machines[2]!.disk.moved.keys()]).toContain('original-0');
+  });
+
+  test('rule 15: a file that is ahead of its node is set aside, and reported', async () => {
+    await using world = await serving(1);
+    const machine = world.active!;
+    await world.kill(machine);
+    machine.disk.reached += 1;
+    await world.start(machine);
+    await world.serving();
+    expect(launcherOf(machine).problems.map(({ name }) => name)).toEqual(['FILE_SET_ASIDE']);
   });
 
   test('rule 17: a launcher that stops without a quorum removes the folder at its path', async () => {

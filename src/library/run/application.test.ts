@@ -17,10 +17,9 @@ async function started(script: string) {
   const folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-application-'));
   const log = (): void => {};
   const file = new LocalFile(join(folder.path, 'data.db'), log);
-  {
-    using db = new (sqlite().DatabaseSync)(file.path);
-    db.exec('PRAGMA synchronous = OFF; CREATE TABLE t (a)');
-  }
+  const db = new (sqlite().DatabaseSync)(file.path);
+  db.exec('PRAGMA synchronous = OFF; CREATE TABLE t (a)');
+  db.close();
   const OUT = join(folder.path, 'out');
   fs.writeFileSync(OUT, '');
   const application = await LocalApplication.start({

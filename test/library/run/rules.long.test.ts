@@ -3,7 +3,7 @@
 import { hostname } from 'node:os';
 import { describe, expect, test } from 'vitest';
 import { applicationOf, counterOf, healthOf, launcherOf, serving, started } from './scenes.ts';
-import { type Machine, START_MS } from './virtual-launchers.ts';
+import { type Machine, START_MS, type VirtualLaunchers } from './virtual-launchers.ts';
 
 describe('an epoch', () => {
   test('rules 3 and 4: a start that is not ready in time leaves no trace, and another node tries', async () => {

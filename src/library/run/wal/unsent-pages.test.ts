@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { Part } from '../state/page-writer.ts';
 import { MEMORY_BYTES_MAX, UnsentPages } from './unsent-pages.ts';
 
 const pageSize = 65_536;
@@ -16,7 +17,8 @@ test('rule 6: a batch has the newest image of each page within the file, from me
   for (let bytes = 0; bytes <= MEMORY_BYTES_MAX; bytes += pageSize) unsent.add(2, replaced);
   expect([unsent.isEmpty, unsent.bytes]).toEqual([false, 7 * pageSize]);
   for (const number of [3, 7, 8]) unsent.add(number, page(20 + number));
-  const parts = await Array.fromAsync(unsent.parts({ pageSize, pageCount: 7 }));
+  const parts: Part[] = [];
+  for await (const part of unsent.parts({ pageSize, pageCount: 7 })) parts.push(part);
   unsent.close();
   const pages = parts.flatMap(part => part.pages).toSorted(([a], [b]) => a - b);
   expect(pages.map(([, bytes]) => bytes[0])).toEqual([1, 12, 23, 4, 5, 6, 27]);

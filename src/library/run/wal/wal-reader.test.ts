@@ -26,8 +26,9 @@ async function followed(locks?: Locks) {
   });
   /** The bytes of the next batch. */
   const take = async (): Promise<string> => {
-    const pages = (await Array.fromAsync(reader.take())).flatMap(part => part.pages);
-    return Buffer.concat(pages.map(([, bytes]) => bytes)).toString('latin1');
+    const all: Uint8Array[] = [];
+    for await (const { pages } of reader.take()) all.push(...pages.map(([, bytes]) => bytes));
+    return Buffer.concat(all).toString('latin1');
   };
   expect(await take()).toContain('CREATE TABLE u');
   return { path, db, reader, take };

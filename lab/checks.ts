@@ -2,7 +2,7 @@
 
 import { CASE_SETS, type CaseSet } from './cases/index.ts';
 import { SCENARIOS } from './scenarios/index.ts';
-import type { RaftScenario, Scenario } from './scenarios/scenario.ts';
+import { isOfService, type RaftScenario, type Scenario } from './scenarios/scenario.ts';
 
 export type Check = Scenario | CaseSet;
 export type StudentCheck = RaftScenario | CaseSet;
@@ -10,7 +10,8 @@ export type StudentCheck = RaftScenario | CaseSet;
 export const CHECKS: readonly Check[] = [...SCENARIOS, ...CASE_SETS].sort((a, b) =>
   a.part.localeCompare(b.part, 'en'),
 );
-export const STUDENT_CHECKS: readonly StudentCheck[] = CHECKS.filter(check => check.part !== '3');
+/** The checks of a student's Raft without a service. */
+export const STUDENT_CHECKS = CHECKS.filter((check): check is StudentCheck => !isOfService(check));
 
 export function isScenario(check: Check): check is Scenario {
   return 'run' in check;

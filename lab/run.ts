@@ -1,4 +1,4 @@
-// Runs one scenario or set of small cases with one seed, on Kontiki or on a student's Raft.
+// Runs one scenario or set of small cases with one seed, on Kontiki or on a student's Raft and service.
 
 import { AddedFields } from './cases/added-fields.ts';
 import { CaseLab, TESTED } from './cases/case-lab.ts';
@@ -10,8 +10,9 @@ import { RaftLab } from './cluster/raft-lab.ts';
 import { Recorder } from './cluster/recorder.ts';
 import { InputError } from './command/input-error.ts';
 import { kontikiLab } from './kontiki/kontiki.ts';
-import { ServiceLab } from './kontiki/service-lab.ts';
-import type { RaftScenario, Scenario } from './scenarios/scenario.ts';
+import { KontikiServiceLab } from './kontiki/service-lab.ts';
+import { isOfService, type Scenario, type ServiceScenario } from './scenarios/scenario.ts';
+import { StudentServiceLab } from './service/service-lab.ts';
 import type { Step } from './student/step.ts';
 import { type Listener, Student } from './student/student.ts';
 import type { StudentModule } from './student/student-module.ts';
@@ -73,8 +74,8 @@ export function runKontiki(
 ): Promise<Result> {
   const harsh = options.isHarsh ? scenario.harsh : {};
   const settings = { ...scenario.settings, ...harsh, seed: options.seed };
-  return scenario.part === '3'
-    ? new Run(new ServiceLab(settings), options).play(scenario.run)
+  return isOfService(scenario)
+    ? new Run(new KontikiServiceLab(settings), options).play(scenario.run)
     : new Run(kontikiLab(settings), options).play(scenario.run);
 }
 
@@ -91,6 +92,20 @@ export function runStudent(
   return play(
     { part: check.part, servers: settings.servers, createLab, run: check.run },
     module,
+    options,
+  );
+}
+
+export function runService(
+  { part, settings, run }: ServiceScenario,
+  modules: { readonly raft: StudentModule; readonly service: StudentModule },
+  options: StudentOptions,
+): Promise<Result> {
+  const createLab = (student: Student): StudentServiceLab =>
+    new StudentServiceLab({ ...settings, seed: options.seed }, student, modules.service);
+  return play<StudentServiceLab>(
+    { part, servers: settings.servers, createLab, run },
+    modules.raft,
     options,
   );
 }
@@ -118,7 +133,7 @@ async function runCases(
     const result = await play({ part, servers, createLab, run }, module, {
       seed: options.seed,
       begins: (server, activity, atMs) => {
-        options.begins?.(server, activity, atMs);
+        options.begins?.(server, activity, atMs, false);
         events.push({ server, atMs, activity, step: null });
       },
       ended: (_, step) => {
@@ -136,7 +151,7 @@ async function runCases(
 }
 
 interface Script<Lab> {
-  readonly part: RaftScenario['part'];
+  readonly part: Scenario['part'];
   readonly servers: number;
   createLab(student: Student): Lab;
   run(lab: Lab): Promise<void>;
@@ -190,7 +205,8 @@ class Run<Lab extends Cluster> {
       if (error instanceof InputError) throw error;
       failure = error instanceof ScenarioFailed ? error.failure : unexpected(error);
     }
-    const recording = this.#recorder?.text(failure && this.#describe!(failure)) ?? null;
+    const recording =
+      this.#recorder?.text(failure && this.#describe!(failure), failure?.operations) ?? null;
     const { messages, bytes } = lab.network;
     const { nowMs: virtualMs, hash } = lab.world;
     return { failure, virtualMs, messages, bytes, hash, prints: this.#prints, recording };

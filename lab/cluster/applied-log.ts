@@ -1,5 +1,5 @@
 // The service on top of Raft in parts 2A to 2D. Its state is a digest of the commands that a server has applied.
-// It checks that all servers apply the same commands in the same order (State Machine Safety, §5.4.3).
+// It checks that all servers apply the same commands in the same order (State Machine Safety, §5.4.3), also in part 3.
 
 import { hashText } from '../../src/verify/sim/time/prng.ts';
 import { type Failure, serverName } from './failure.ts';
@@ -25,6 +25,8 @@ export class AppliedLog {
   readonly #allowsGaps: boolean;
   readonly #entries = new Map<number, Applied>();
   readonly #states: State[] = [];
+  /** The snapshots that the services of part 3 have taken at each index. They take the place of the digests. */
+  readonly #snapshots = new Map<number, string[]>();
 
   constructor(report: (failure: Failure) => void, allowsGaps: boolean) {
     this.#report = report;
@@ -69,15 +71,20 @@ export class AppliedLog {
     return encode(this.#stateOf(server));
   }
 
+  addSnapshot(index: number, data: string): void {
+    this.#snapshots.set(index, [...(this.#snapshots.get(index) ?? []), data]);
+  }
+
   /** `index` is the last index that the snapshot covers, according to Raft. */
   restore(server: number, index: number, data: string): void {
     const last = this.lastIndexOf(server);
-    const own = Number.parseInt(data, 10);
+    const taken = this.#snapshots.get(index) ?? [];
+    const own = taken.includes(data) ? index : Number.parseInt(data, 10);
     const state = own === 0 ? EMPTY : this.#entries.get(own);
     const fits = this.#allowsGaps ? own <= index : own === index;
-    if (state === undefined || !fits || data !== encode(state)) {
+    if (state === undefined || !fits || (data !== encode(state) && !taken.includes(data))) {
       const right = index === 0 ? EMPTY : this.#entries.get(index);
-      const expected = right === undefined ? '?' : described(encode(right));
+      const expected = right === undefined ? '?' : described(taken[0] ?? encode(right));
       const details = { index, value: described(data), expected };
       this.#report({ kind: 'snapshotWrong', server, details });
     } else if (index < last) {

@@ -132,9 +132,12 @@ export class Cluster<S extends Server = Server> implements Surroundings {
 
   /** Fails the scenario, unless a rule was broken before. */
   fail(kind: FailureKind, details: Details = {}, server?: number): never {
-    this.check();
-    const failure = { kind, details, ...(server === undefined ? {} : { server }) };
-    throw new ScenarioFailed(this.#implementation.explain(failure), this.nowMs);
+    this.failWith(this.explain({ kind, details, ...(server === undefined ? {} : { server }) }));
+  }
+
+  /** Returns the text by which the playground shows a command. */
+  labelOf(command: string): string {
+    return command;
   }
 
   /** Throws the first failure that was reported. */
@@ -147,6 +150,15 @@ export class Cluster<S extends Server = Server> implements Surroundings {
   finish(): void {
     this.check();
     for (const server of this.servers) server.kill();
+  }
+
+  protected explain(failure: Failure): Failure {
+    return this.#implementation.explain(failure);
+  }
+
+  protected failWith(failure: Failure): never {
+    this.check();
+    throw new ScenarioFailed(failure, this.nowMs);
   }
 
   #create(): S {

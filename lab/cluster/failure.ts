@@ -1,5 +1,10 @@
 // The ways in which a scenario can fail, as data. lab/words has the sentence for each kind.
 
+import type { LabOperation } from '../../ui/engine/lab-history.ts';
+
+/** The clients of part 3 have the ids from this one on. */
+export const FIRST_CLIENT = 100;
+
 /** The rule that each kind of failure breaks. Ids such as AE2 are those of docs/internals/figure-2.md. */
 export const RULE_OF = {
   // Terms and elections.
@@ -77,7 +82,7 @@ export const RULE_OF = {
   logNotCompacted: 'compaction',
   snapshotNotUsed: 'snapshots',
   needlessSnapshot: 'cost',
-  snapshotTooLarge: 'cost',
+  snapshotTooLarge: 'memory',
   // Progress and cost.
   noLeader: 'progress',
   noAgreement: 'progress',
@@ -86,13 +91,24 @@ export const RULE_OF = {
   timedOut: 'progress',
   tooManyRequests: 'cost',
   tooManyBytes: 'cost',
-  tooSlow: 'cost',
+  sentWithHeartbeats: 'speed',
+  tooSlow: 'speed',
   minorityLeads: 'majority',
   minorityCommits: 'majority',
   minorityAnswers: 'majority',
   // The key/value service, and Kontiki's own invariants.
-  wrongValue: 'Linearizable Reads',
-  notLinearizable: 'Linearizable Reads',
+  valueNotWritten: 'linearizability',
+  writeRepeated: 'once',
+  writeMissing: 'linearizability',
+  notLinearizable: 'linearizability',
+  historyUndecided: 'linearizability',
+  operationStuck: 'clients',
+  clientStorm: 'cost',
+  snapshotAhead: 'serviceSnapshots',
+  snapshotNotDue: 'serviceSnapshots',
+  snapshotTooSoon: 'serviceSnapshots',
+  snapshotOverdue: 'serviceSnapshots',
+  memoryGrows: 'memory',
   invariant: 'invariant',
   // The use of the lab's interface.
   threw: 'interface',
@@ -110,6 +126,7 @@ export type Details = Readonly<Record<string, string | number>>;
 /** The event that a server was handling. `content` is the message as JSON. */
 export type Activity =
   | { readonly kind: 'constructor' | 'timer' | 'start' | 'snapshot' }
+  | { readonly kind: 'apply' | 'operation'; readonly content: string }
   | {
       readonly kind: 'request' | 'reply' | 'lost';
       readonly method: string;
@@ -117,12 +134,54 @@ export type Activity =
       readonly content: string;
     };
 
+/** The likely mistake behind a failure of a student's service. */
+export interface Cause {
+  readonly kind:
+    | 'idsChanged'
+    | 'idsReused'
+    | 'duplicateExecuted'
+    | 'oldDuplicateExecuted'
+    | 'tableNotRestored'
+    | 'stateNotRestored'
+    | 'returnedWithoutReply'
+    | 'resultChanged'
+    | 'answeredEarly'
+    | 'otherCommand'
+    | 'localRead'
+    | 'answeredWithoutEntry'
+    | 'retriedGet'
+    | 'entryWithoutEffect'
+    | 'wrongExecution'
+    | 'clientIdle'
+    | 'successIgnored'
+    | 'leaderNotCalled'
+    | 'leaderRefuses'
+    | 'waitsWithoutEntry'
+    | 'waitsForLostEntry'
+    | 'handlerNotWoken'
+    | 'slowRaft'
+    | 'slowService';
+  readonly details: Details;
+}
+
+export interface ShownOperation extends LabOperation {
+  /** The committed entries that are known to hold the operation. */
+  readonly indexes?: readonly number[];
+  readonly answeredBy?: string;
+}
+
 export interface Failure {
   readonly kind: FailureKind;
   /** The values of the placeholders in the kind's sentence. */
   readonly details: Details;
+  /** The id of a server or of a client. */
   readonly server?: number;
   readonly activity?: Activity;
+  /** The few operations that show that a history is not linearizable. */
+  readonly operations?: readonly ShownOperation[];
+  readonly cause?: Cause;
+  /** Whether the mistake is in the service or its client, and not in the Raft below. */
+  readonly isInService?: boolean;
 }
 
 /** Ends a scenario. */
@@ -136,5 +195,5 @@ export class ScenarioFailed extends Error {
 }
 
 export function serverName(id: number): string {
-  return `S${id}`;
+  return id < FIRST_CLIENT ? `S${id}` : `C${id - FIRST_CLIENT}`;
 }

@@ -1,9 +1,10 @@
 // Records a scenario in the format that the playground reads (ui/engine/lab-lines.ts): one line for each delivered
 // message, change of a server's state, change of the partitions, or print.
 
+import type { LabOperation } from '../../ui/engine/lab-history.ts';
 import type { LabLine } from '../../ui/engine/lab-lines.ts';
 import type { Cluster } from './cluster.ts';
-import { serverName } from './failure.ts';
+import { FIRST_CLIENT, serverName } from './failure.ts';
 import type { Packet } from './network.ts';
 import type { ServerView } from './server.ts';
 
@@ -34,14 +35,16 @@ export class Recorder {
   }
 
   print(server: number, text: string): void {
-    const all = `${this.#prints.get(server) ?? ''} · ${text}`;
-    this.#prints.set(server, all.slice(0, PRINT_LENGTH_MAX));
+    // The playground shows only servers, so the prints of clients go into the lines of the first one.
+    const [id, prefix] = server < FIRST_CLIENT ? [server, ''] : [0, `${serverName(server)}: `];
+    const all = `${this.#prints.get(id) ?? ''} · ${prefix}${text}`;
+    this.#prints.set(id, all.slice(0, PRINT_LENGTH_MAX));
   }
 
   /** `verdict` describes the failure, if there is one. */
-  text(verdict: string | null): string {
+  text(verdict: string | null, operations?: readonly LabOperation[]): string {
     this.#observe();
-    const last = verdict === null ? [] : [JSON.stringify({ violation: verdict })];
+    const last = verdict === null ? [] : [JSON.stringify({ violation: verdict, operations })];
     return `${[...this.#lines, ...last].join('\n')}\n`;
   }
 
@@ -92,7 +95,7 @@ export class Recorder {
     const log = Array.from({ length: view.lastIndex }, (_, i): Entry => {
       if (i < view.snapshotIndex) return this.#committed[i] ?? known?.[i] ?? [0, ''];
       const { term, command } = view.entryAt(i + 1);
-      return [term, command.slice(0, 24).replace(/\.+$/, '')];
+      return [term, this.#cluster.labelOf(command).slice(0, 24).replace(/\.+$/, '')];
     });
     this.#committed.push(...log.slice(this.#committed.length, view.commitIndex));
     this.#logs[id] = log;

@@ -7,6 +7,7 @@ import type { Failure } from './failure.ts';
 import type { Conditions, Network } from './network.ts';
 
 export type RaftPart = '2A' | '2B' | '2C' | '2D';
+export type ServicePart = '3A' | '3B';
 
 export interface Settings {
   readonly servers: number;
@@ -46,6 +47,8 @@ export interface Server {
   readonly isLeader: boolean;
   /** The number of snapshots of other servers that replaced its state. */
   readonly snapshotsInstalled: number;
+  /** The size of its saved snapshot, or 0. */
+  readonly snapshotBytes: number;
   /** Null unless it is running. */
   view(): ServerView | null;
   start(): void;

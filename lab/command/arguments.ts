@@ -1,8 +1,9 @@
 // The command line of `npm run lab`.
 
 import { parseArgs } from 'node:util';
-import { CHECKS, type Check, STUDENT_CHECKS } from '../checks.ts';
+import { CHECKS, type Check } from '../checks.ts';
 import { SCENARIOS } from '../scenarios/index.ts';
+import { isOfService } from '../scenarios/scenario.ts';
 import type { Language } from '../words/words.ts';
 import { InputError } from './input-error.ts';
 
@@ -16,9 +17,10 @@ const OPTIONS = {
 const NUMBER_MAX = 1_000_000_000;
 
 export interface Arguments {
-  /** The student's file. Null runs Kontiki. */
-  readonly file: string | null;
-  readonly scenarios: readonly Check[];
+  /** The student's Raft, service or both. Without any, the lab runs Kontiki. */
+  readonly files: readonly string[];
+  /** Parts and scenarios. */
+  readonly names: readonly string[];
   readonly firstSeed: number;
   readonly seeds: number;
   readonly opens: boolean;
@@ -43,12 +45,12 @@ export function readArguments(args: readonly string[]): Arguments {
     }
   }
   if (![undefined, 'en', 'zh'].includes(values.lang as string)) throw new InputError('badLanguage');
-  const [file = null, second] = positionals.filter(isPath);
-  if (second !== undefined) throw new InputError('twoFiles', { first: file!, second });
   const names = positionals.filter(word => !isPath(word));
+  const name = names.find(word => !CHECKS.some(check => isNamed(check, word)));
+  if (name !== undefined) throw new InputError('unknownPart', { name });
   return {
-    file,
-    scenarios: select(names, file !== null),
+    files: positionals.filter(isPath),
+    names,
     firstSeed: positive('--seed', values.seed),
     seeds: positive('--seeds', values.seeds),
     opens: values.open !== undefined,
@@ -66,16 +68,22 @@ function positive(option: string, value: string | boolean = '1'): number {
   throw new InputError('badNumber', { option, limit: NUMBER_MAX });
 }
 
-/** `names` are parts and scenarios. Without any, all scenarios that the Raft can run are selected. */
-function select(names: readonly string[], isStudent: boolean): readonly Check[] {
-  const available: readonly Check[] = isStudent ? STUDENT_CHECKS : SCENARIOS;
-  if (names.length === 0) return available;
-  const isNamed = ({ part, name }: Check, word: string): boolean =>
-    word.toUpperCase() === part || word === name;
-  for (const name of names) {
-    if (available.some(check => isNamed(check, name))) continue;
-    if (!CHECKS.some(check => isNamed(check, name))) throw new InputError('unknownPart', { name });
-    throw new InputError(isStudent ? 'serviceOnlyKontiki' : 'casesNeedFile', { name });
-  }
+function isNamed({ part, name }: Check, word: string): boolean {
+  return word.toUpperCase() === part || word === name || (word === '3' && part.startsWith(word));
+}
+
+/** Without names, returns the checks of the layers that the student has written, or all scenarios for Kontiki. */
+export function select(
+  names: readonly string[],
+  own: { readonly raft: string | null; readonly service: string | null },
+): readonly Check[] {
+  const isKontiki = own.raft === null && own.service === null;
+  const isOwn = (check: Check): boolean => (isOfService(check) ? own.service : own.raft) !== null;
+  if (names.length === 0) return isKontiki ? SCENARIOS : CHECKS.filter(isOwn);
+  const available: readonly Check[] = isKontiki
+    ? SCENARIOS
+    : CHECKS.filter(check => isOwn(check) || isOfService(check));
+  const name = names.find(word => !available.some(check => isNamed(check, word)));
+  if (name !== undefined) throw new InputError('raftNeedsFile', { name });
   return available.filter(check => names.some(word => isNamed(check, word)));
 }

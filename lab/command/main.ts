@@ -3,10 +3,11 @@
 import { openBrowser, servePage } from '../../src/cli/demo/page-server.ts';
 import { LAB_RECORDING } from '../../ui/engine/lab-lines.ts';
 import { type Check, isScenario } from '../checks.ts';
-import { compile } from '../student/compile.ts';
+import { isOfService } from '../scenarios/scenario.ts';
 import { fill, WORDS } from '../words/words.ts';
-import { type Arguments, languageOf, readArguments } from './arguments.ts';
+import { type Arguments, languageOf, readArguments, select } from './arguments.ts';
 import { InputError } from './input-error.ts';
+import { type Layers, readLayers } from './layers.ts';
 import {
   failureLines,
   helpLines,
@@ -29,16 +30,18 @@ interface Outcome {
 }
 
 /** Prints one line for each scenario, or for each seed if there are several. Stops at the first failure. */
-async function runAll(runner: Runner, options: Arguments): Promise<Outcome> {
-  const { file, scenarios, firstSeed, seeds } = options;
+async function runAll(runner: Runner, options: Arguments, { own }: Layers): Promise<Outcome> {
+  const { files, names, firstSeed, seeds } = options;
+  const scenarios = select(names, own);
   const skipped = new Set<Check>();
   for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
     const totals = { virtualMs: 0, messages: 0, bytes: 0 };
     for (const scenario of scenarios) {
       const result = await runner.run({ scenario: scenario.name, seed, records: false });
       if (result.failure !== null) {
-        const repeat = repeatCommand(file, scenario, seed);
-        console.log(failureLines(words, titleOf(scenario), result, repeat).join('\n'));
+        const repeat = repeatCommand(files, scenario, seed);
+        const layers = files.length > 0 && isOfService(scenario) ? own : null;
+        console.log(failureLines(words, titleOf(scenario), result, repeat, layers).join('\n'));
         return {
           scenario,
           seed,
@@ -60,7 +63,7 @@ async function runAll(runner: Runner, options: Arguments): Promise<Outcome> {
   }
   console.log(
     fill(words.passed, {
-      raft: file ?? 'Kontiki',
+      raft: files.join(' + ') || 'Kontiki',
       scenarios: scenarios.length - skipped.size,
       seeds,
     }),
@@ -88,10 +91,10 @@ async function main(): Promise<number> {
   }
   // npm runs scripts in the project's root, and INIT_CWD is the directory in which it was called.
   const directory = process.env['INIT_CWD'] ?? process.cwd();
-  const program = options.file === null ? null : await compile(options.file, directory);
-  const runner = new Runner(program, language);
+  const layers = await readLayers(options.files, directory);
+  const runner = new Runner(layers.programs, language);
   try {
-    const outcome = await runAll(runner, options);
+    const outcome = await runAll(runner, options, layers);
     if (options.opens && outcome.status !== 'stuck') await show(runner, outcome);
     return outcome.status === 'passed' ? 0 : 1;
   } finally {

@@ -2,20 +2,31 @@
 
 import type { Activity, Failure } from '../cluster/failure.ts';
 
-const KINDS = ['constructor', 'timer', 'start', 'snapshot', 'request', 'reply', 'lost'] as const;
-const METHODS = ['requestVote', 'appendEntries', 'installSnapshot'];
+const KINDS = [
+  'constructor',
+  'timer',
+  'start',
+  'snapshot',
+  'request',
+  'reply',
+  'lost',
+  'apply',
+  'operation',
+] as const;
+const METHODS = ['requestVote', 'appendEntries', 'installSnapshot', 'handle'];
 const EVENTS = 0;
 const AT_MS = 1;
 const SERVER = 2;
 const KIND = 3;
 const METHOD = 4;
 const PEER = 5;
+const IN_SERVICE = 6;
 
 export class Progress {
   readonly buffer: SharedArrayBuffer;
   readonly #cells: Int32Array;
 
-  constructor(buffer = new SharedArrayBuffer(4 * (PEER + 1))) {
+  constructor(buffer = new SharedArrayBuffer(4 * (IN_SERVICE + 1))) {
     this.buffer = buffer;
     this.#cells = new Int32Array(buffer);
   }
@@ -28,10 +39,11 @@ export class Progress {
     return this.#cells[AT_MS]!;
   }
 
-  begins(server: number, activity: Activity, atMs: number): void {
+  begins(server: number, activity: Activity, atMs: number, isInService: boolean): void {
     const cells = this.#cells;
     cells[AT_MS] = atMs;
     cells[SERVER] = server;
+    cells[IN_SERVICE] = Number(isInService);
     cells[KIND] = KINDS.indexOf(activity.kind);
     if ('method' in activity) {
       cells[METHOD] = METHODS.indexOf(activity.method);
@@ -46,6 +58,7 @@ export class Progress {
     const kind = KINDS[cells[KIND]!]!;
     const method = METHODS[cells[METHOD]!]!;
     const activity = { kind, method, peer: cells[PEER]!, content: '' };
-    return { kind: 'endlessLoop', details: {}, server: cells[SERVER]!, activity };
+    const isInService = cells[IN_SERVICE] === 1;
+    return { kind: 'endlessLoop', details: {}, server: cells[SERVER]!, activity, isInService };
   }
 }

@@ -1,14 +1,22 @@
 // The lines that `npm run lab` prints.
 
 import { CHECKS, type Check } from '../checks.ts';
-import { type Activity, RULE_OF, serverName } from '../cluster/failure.ts';
+import {
+  type Activity,
+  type Failure,
+  FIRST_CLIENT,
+  RULE_OF,
+  serverName,
+} from '../cluster/failure.ts';
 import type { CaseEvent, Result } from '../run.ts';
 import type { State } from '../student/state.ts';
-import { describeFailure, fill, type Words } from '../words/words.ts';
+import { describeCause, describeFailure, fill, type Words } from '../words/words.ts';
+import type { Layers } from './layers.ts';
 
 const CONTENT_LENGTH_MAX = 300;
 /** A longer case shows this many events at its beginning and at its end. */
 const EVENTS_SHOWN = 8;
+const INDEXES_SHOWN = 4;
 const NAME_WIDTH = 30;
 const HELP_WIDTH = 100;
 
@@ -29,27 +37,34 @@ export function skippedLine(words: Words, title: string, field: string): string 
 }
 
 export function titleOf({ part, name }: Check): string {
-  return `${part.padEnd(2)} ${name}`;
+  return `${part} ${name}`;
 }
 
-export function repeatCommand(file: string | null, { name }: Check, seed: number): string {
-  const path = file === null || /^[\w./-]+$/.test(file) ? file : `"${file}"`;
-  return ['npm run lab --', path, name, '--seed', seed].filter(word => word !== null).join(' ');
+export function repeatCommand(files: readonly string[], { name }: Check, seed: number): string {
+  const paths = files.map(file => (/^[\w./-]+$/.test(file) ? file : `"${file}"`));
+  return ['npm run lab --', ...paths, name, '--seed', seed].join(' ');
 }
 
+/** `own` is null unless a service has run on a Raft, of which at least one is the student's. */
 export function failureLines(
   words: Words,
   title: string,
   result: Result,
   repeat: string,
+  own: Layers['own'] | null,
 ): string[] {
   const { labels } = words;
   const failure = result.failure!;
   const { server, activity } = failure;
   const rows = [
     [labels.problem, describeFailure(words, failure)],
+    [labels.cause, describeCause(words, failure)],
     [labels.rule, words.rules[RULE_OF[failure.kind]]],
-    [labels.server, server === undefined ? null : serverName(server)],
+    [labels.layer, own && describeLayer(words, failure, own)],
+    [
+      (server ?? 0) < FIRST_CLIENT ? labels.server : labels.client,
+      server === undefined ? null : serverName(server),
+    ],
     [labels.event, activity === undefined ? null : describeActivity(words, activity)],
     [labels.repeat, repeat],
     [labels.show, failure.kind === 'endlessLoop' || result.failedCase ? null : `${repeat} --open`],
@@ -61,6 +76,7 @@ export function failureLines(
     `✗ ${title}  ${fill(words.failedAt, { seconds: seconds(result.virtualMs) })}`,
     ...caseLines(words, result),
     ...(prints.length === 0 ? [] : [`  ${labels.prints}`, ...prints]),
+    ...operationLines(words, failure),
     ...rows.filter(([, text]) => text !== null).map(([label, text]) => `  ${label}  ${text}`),
   ];
 }
@@ -75,6 +91,30 @@ export function helpLines(words: Words): string[] {
     lines.push(`${lines.pop()} ${name}`);
   }
   return lines;
+}
+
+function describeLayer(words: Words, { isInService }: Failure, own: Layers['own']): string {
+  const layer = isInService ? 'service' : 'raft';
+  const file = own[layer];
+  return file === null ? words.layers.reference : fill(words.layers[layer], { file });
+}
+
+/** Lists the operations that show that a history is not linearizable. */
+function operationLines(words: Words, { operations }: Failure): string[] {
+  if (operations === undefined) return [];
+  const width = Math.max(...operations.map(({ text }) => text.length));
+  const lines = operations.map(
+    ({ client, calledAt, returnedAt, text, answeredBy, indexes = [] }) => {
+      const times = `${seconds(calledAt)} – ${returnedAt === null ? '?' : seconds(returnedAt)}`;
+      const listed = indexes.length > INDEXES_SHOWN ? [indexes[0], '…', indexes.at(-1)] : indexes;
+      const notes = [
+        answeredBy === undefined ? '' : fill(words.answeredBy, { server: answeredBy }),
+        indexes.length === 0 ? '' : fill(words.inLog, { indexes: listed.join(' ') }),
+      ].filter(note => note !== '');
+      return `    ${times.padEnd(15)} ${client.padEnd(3)} ${text.padEnd(width)}  ${notes.join(', ')}`.trimEnd();
+    },
+  );
+  return [`  ${words.operations}`, ...lines];
 }
 
 /** Lists the events of a failed case, each with the server's messages and its state if that has changed. */
@@ -125,7 +165,8 @@ function shorten(json: string): string {
 
 function describeActivity(words: Words, activity: Activity): string {
   const text = words.activities[activity.kind];
-  if (!('method' in activity)) return text;
+  if (!('content' in activity)) return text;
+  if (!('method' in activity)) return `${text} ${shorten(activity.content)}`.trimEnd();
   const { method, peer, content } = activity;
   return `${fill(text, { method, peer: serverName(peer) })} ${shorten(content)}`.trimEnd();
 }

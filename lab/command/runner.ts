@@ -1,8 +1,7 @@
-// Runs scenarios in a worker thread, and ends the worker if one event of a student's Raft never finishes.
+// Runs scenarios in a worker thread, and ends the worker if one event of a student's code never finishes.
 
 import { Worker } from 'node:worker_threads';
 import { EMPTY_RESULT, type Result } from '../run.ts';
-import type { Program } from '../student/compile.ts';
 import type { Language } from '../words/words.ts';
 import { InputError } from './input-error.ts';
 import { Progress } from './progress.ts';
@@ -18,14 +17,14 @@ export class Runner {
   readonly #worker: Worker;
   readonly #isWatched: boolean;
 
-  constructor(program: Program | null, language: Language) {
-    const workerData: WorkerData = { program, language, progress: this.#progress.buffer };
+  constructor(programs: WorkerData['programs'], language: Language) {
+    const workerData: WorkerData = { programs, language, progress: this.#progress.buffer };
     const resourceLimits = { maxOldGenerationSizeMb: HEAP_MB_MAX };
     this.#worker = new Worker(new URL('worker.js', import.meta.url), {
       workerData,
       resourceLimits,
     });
-    this.#isWatched = program !== null;
+    this.#isWatched = programs !== null;
   }
 
   /** After an endless loop, the runner can only be closed. */

@@ -6,10 +6,9 @@ import { KontikiError } from '../../src/core/base/errors.ts';
 import type { Driver } from '../../src/core/replica/driver/driver.ts';
 import type { ProposalSink } from '../../src/core/replica/driver/driver-types.ts';
 import { SessionClient, type SessionTarget } from '../../src/library/node/calls/session-client.ts';
-import type { HistoryRecorder } from '../../src/verify/check/history.ts';
-import type { AppendInput, AppendOutput } from '../../src/verify/check/models.ts';
 import type { Process } from '../../src/verify/sim/time/process.ts';
 import { SimClock } from '../../src/verify/sim/time/sim-clock.ts';
+import type { ClientLink } from '../cluster/client-link.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { encodeKvCommand, type KvCommand, type KvMachine } from './kv-machine.ts';
 import type { KontikiServer } from './server.ts';
@@ -20,62 +19,45 @@ const RETRY_MS = 40;
 /** Longer than any scenario, so a client never gives up. */
 const TIMEOUT_MS = 3_600_000;
 
-export type KvHistory = HistoryRecorder<AppendInput, AppendOutput>;
-
 /** Receives the outcome of a call, once. */
 interface Reply {
   answer(result: unknown): void;
   fail(error: KontikiError): void;
 }
 
+/** The client does not notice the outcome of a duplicate. */
+const IGNORED = { answer() {}, fail() {} };
+
 type Request = (driver: Driver, reply: Reply, server: KontikiServer) => void;
 
 export class KvClient {
-  /** The client is on this server's side of a partition. With null it reaches all servers. */
-  near: number | null = null;
   readonly #cluster: Cluster<KontikiServer>;
   readonly #process: Process;
-  readonly #history: KvHistory;
+  readonly #link: ClientLink;
   readonly #session: SessionClient<KvCommand, null>;
   #server: number;
 
-  constructor(cluster: Cluster<KontikiServer>, process: Process, history: KvHistory) {
+  constructor(cluster: Cluster<KontikiServer>, process: Process, link: ClientLink) {
     this.#cluster = cluster;
     this.#process = process;
-    this.#history = history;
+    this.#link = link;
     this.#server = cluster.random.pick(cluster.ids);
     const options = { timeoutMs: TIMEOUT_MS };
     this.#session = new SessionClient(this.#target(), this.#clock(), encodeKvCommand, options);
   }
 
-  put(key: string, value: string): Promise<void> {
-    return this.#write(['put', key, value]);
-  }
-
-  append(key: string, value: string): Promise<void> {
-    return this.#write(['append', key, value]);
+  async write(command: KvCommand): Promise<null> {
+    await this.#session.propose(command);
+    return null;
   }
 
   async get(key: string): Promise<string> {
-    const call = this.#history.call(this.#process.node, { kind: 'get', key });
     let value = await this.#tryGet(key);
     while (value === null) {
-      await this.sleep(RETRY_MS);
+      await new Promise<void>(resolve => this.#after(RETRY_MS, resolve));
       value = await this.#tryGet(key);
     }
-    this.#history.ok(call, value);
     return value;
-  }
-
-  sleep(ms: number): Promise<void> {
-    return new Promise(resolve => this.#after(ms, resolve));
-  }
-
-  async #write(command: KvCommand): Promise<void> {
-    const [kind, key, value] = command;
-    const call = this.#history.call(this.#process.node, { kind, key, value });
-    await this.#session.propose(command);
-    this.#history.ok(call, null);
   }
 
   #tryGet(key: string): Promise<string | null> {
@@ -108,10 +90,9 @@ export class KvClient {
 
   /** Makes one call. After a failure, the next call goes to the next server. */
   #call(reply: Reply, request: Request): void {
-    const { network, world, servers, random } = this.#cluster;
+    const { world, servers, random } = this.#cluster;
     const id = this.#server;
     const server = servers[id]!;
-    const isReachable = (): boolean => this.near === null || network.reaches(this.near, id);
     const fail = (error?: KontikiError): void => {
       this.#server = (id + 1) % servers.length;
       // A server that crashes sends no error.
@@ -119,17 +100,20 @@ export class KvClient {
       this.#after(random.below(FAILURE_MS_MAX), () => reply.fail(seen));
     };
     const answer = (result: unknown): void => {
-      const delayMs = network.drawDelay(false);
-      if (delayMs === null || !isReachable()) fail();
+      const delayMs = this.#link.replyDelay(id);
+      if (delayMs === null) fail();
       else this.#after(delayMs, () => reply.answer(result));
     };
-    const delayMs = network.drawDelay(true);
-    if (delayMs === null) return fail();
-    world.after(delayMs * 1000, 'client', null, () => {
-      const { driver } = server;
-      if (driver === null || !isReachable()) fail();
-      else server.process.enter(() => request(driver, { answer, fail }, server));
-    });
+    const deliver = (ms: number, back: Pick<Reply, 'answer'> & { fail: typeof fail }): void => {
+      world.after(ms * 1000, 'client', null, () => {
+        const { driver } = server;
+        if (driver === null || !this.#link.reaches(id)) back.fail();
+        else server.process.enter(() => request(driver, back, server));
+      });
+    };
+    const delayMs = this.#link.requestDelay(() => deliver(0, IGNORED));
+    if (delayMs === null) fail();
+    else deliver(delayMs, { answer, fail });
   }
 
   #after(ms: number, run: () => void): void {

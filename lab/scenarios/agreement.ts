@@ -8,6 +8,8 @@ const LARGE_COMMAND = 8000;
 const DIVERGED_ENTRIES = 70;
 /** For the repair of logs that differ in a few terms, however many entries those have. */
 const REJECTIONS_MAX = 40;
+/** Below the shortest heartbeat interval that the lab permits. */
+const REPLICATION_MS_MAX = 30;
 
 /** Submits a command to a leader that has no reason to refuse it, and waits until it is applied. */
 async function commitAt(lab: RaftLab, leader: number, length = 0): Promise<void> {
@@ -20,6 +22,27 @@ async function commitAt(lab: RaftLab, leader: number, length = 0): Promise<void>
 async function oneByOne(lab: RaftLab): Promise<void> {
   const leader = await lab.leader();
   for (let i = 0; i < lab.scaled(5); i++) await commitAt(lab, leader);
+}
+
+/** A command is sent when it is started. The service of part 3 is too slow if each one waits for a heartbeat. */
+async function speed(lab: RaftLab): Promise<void> {
+  const leader = await lab.leader();
+  const { term } = lab.server(leader);
+  const commands = lab.scaled(20);
+  let totalMs = 0;
+  for (let i = 0; i < commands; i++) {
+    const startMs = lab.nowMs;
+    const submitted = lab.submit(leader) ?? lab.fail('needlessElection', { term }, leader);
+    const hasIt = (id: number): boolean => lab.server(id).view()!.lastIndex >= submitted.index;
+    const isStored = (): boolean => 2 * lab.ids.filter(hasIt).length > lab.servers.length;
+    if (!(await lab.within(QUIET_MS, isStored))) await lab.expectApplied(submitted);
+    totalMs += lab.nowMs - startMs;
+    // Otherwise the next command could be sent upon the acknowledgement of this one.
+    await lab.sleep(3);
+  }
+  const ms = Math.round(totalMs / commands);
+  if (ms > REPLICATION_MS_MAX)
+    lab.fail('sentWithHeartbeats', { ms, limit: REPLICATION_MS_MAX }, leader);
 }
 
 /** Commands that arrive together keep their order, and cost only a few requests each. */
@@ -230,6 +253,13 @@ export const AGREEMENT: readonly RaftScenario[] = [
     run: oneByOne,
     settings: { servers: 3 },
     harsh: { servers: 7, network: SLOW, scale: 20 },
+  },
+  {
+    part,
+    name: 'speed',
+    run: speed,
+    settings: { servers: 3 },
+    harsh: { servers: 5, network: DISTANT, syncMs: 3 },
   },
   {
     part,

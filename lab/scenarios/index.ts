@@ -5,6 +5,7 @@ import { ELECTIONS } from './elections.ts';
 import { PERSISTENCE } from './persistence.ts';
 import type { Scenario } from './scenario.ts';
 import { SERVICE } from './service.ts';
+import { SERVICE_SNAPSHOTS } from './service-snapshots.ts';
 import { SNAPSHOTS } from './snapshots.ts';
 
 export const SCENARIOS: readonly Scenario[] = [
@@ -13,4 +14,5 @@ export const SCENARIOS: readonly Scenario[] = [
   ...PERSISTENCE,
   ...SNAPSHOTS,
   ...SERVICE,
+  ...SERVICE_SNAPSHOTS,
 ];

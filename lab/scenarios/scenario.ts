@@ -3,9 +3,9 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import { HOSTILE, SLOW } from '../cluster/network.ts';
 import type { RaftLab } from '../cluster/raft-lab.ts';
-import type { RaftPart, Settings } from '../cluster/server.ts';
+import type { RaftPart, ServicePart, Settings } from '../cluster/server.ts';
+import type { ServiceLab } from '../cluster/service-lab.ts';
 import type { KontikiSettings } from '../kontiki/server.ts';
-import type { ServiceLab } from '../kontiki/service-lab.ts';
 
 interface Definition<Part, Lab> {
   readonly part: Part;
@@ -17,8 +17,12 @@ interface Definition<Part, Lab> {
 }
 
 export type RaftScenario = Definition<RaftPart, RaftLab>;
-export type ServiceScenario = Definition<'3', ServiceLab>;
+export type ServiceScenario = Definition<ServicePart, ServiceLab>;
 export type Scenario = RaftScenario | ServiceScenario;
+
+export function isOfService(check: { readonly part: string }): check is ServiceScenario {
+  return check.part.startsWith('3');
+}
 
 /** Production's election timeout and empty first entry, on a network that loses, delays and duplicates much. */
 export const HOSTILE_NETWORK = {

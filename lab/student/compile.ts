@@ -13,6 +13,20 @@ export interface Program {
   readonly sourceMap: string;
 }
 
+/** Returns the names that a file exports, once it has compiled. */
+export async function exportsOf(file: string, directory: string): Promise<string[]> {
+  const { metafile } = await build({
+    entryPoints: [resolve(directory, file)],
+    bundle: true,
+    write: false,
+    metafile: true,
+    format: 'esm',
+    platform: 'node',
+    logLevel: 'silent',
+  });
+  return Object.values(metafile.outputs).flatMap(({ exports }) => exports);
+}
+
 /** `file` is relative to `directory`, as are the paths in error messages. */
 export async function compile(file: string, directory: string): Promise<Program> {
   const path = resolve(directory, file);

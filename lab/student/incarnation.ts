@@ -35,7 +35,7 @@ import {
   type Verdict,
 } from './step.ts';
 import * as rules from './step-rules.ts';
-import type { Student } from './student.ts';
+import type { Running, Student } from './student.ts';
 
 /** A call whose request or reply was lost resolves after a delay in this range. */
 const LOSS_NOTICE_MS = { min: 150, max: 900 };
@@ -51,7 +51,13 @@ interface Event extends Effects {
   readonly outputs: Output[];
 }
 
-export class Incarnation implements Callee {
+/** The service of part 3 on one incarnation. It takes its own snapshots. */
+export interface Service {
+  apply(message: ApplyMsg): void;
+  kill(): void;
+}
+
+export class Incarnation implements Callee, Running {
   snapshotsInstalled = 0;
   /** The fields after the last event. Null until the constructor has been checked. */
   state: State | null = null;
@@ -67,6 +73,7 @@ export class Incarnation implements Callee {
   readonly #electionTimer: ElectionTimer;
   readonly #heartbeats: Heartbeats;
   readonly #timers = new Set<object>();
+  readonly #service: Service | null;
   #raft!: Raft;
   #event: Event | null = null;
 
@@ -89,6 +96,7 @@ export class Incarnation implements Callee {
     world.after(0, 'timer', this.#process, () => {
       this.#run({ kind: 'constructor' }, () => this.#construct());
     });
+    this.#service = student.startService?.(id, this) ?? null;
   }
 
   get pendingTimers(): number {
@@ -101,6 +109,7 @@ export class Incarnation implements Callee {
 
   kill(): void {
     this.#process.die();
+    this.#service?.kill();
   }
 
   submit(command: string): number | null {
@@ -139,11 +148,8 @@ export class Incarnation implements Callee {
     return true;
   }
 
-  /** Reports an exception or an unhandled rejection of the student's code. */
   threw(error: unknown): void {
-    if (error instanceof InputError) this.#student.refuse(error);
-    else if (error instanceof BadValue) this.#report(['badValue', error.details]);
-    else this.#report(['threw', { error: this.#student.module.describe(error) }]);
+    this.#report(this.#student.verdictOn(error, this.#student.module));
   }
 
   endEvent(): void {
@@ -208,7 +214,7 @@ export class Incarnation implements Callee {
       load: () => this.#saved.load(),
       apply: message => this.#apply(message),
     };
-    this.#raft = new (this.#student.module.evaluate(globals))(host);
+    this.#raft = new (this.#student.module.evaluate<Raft>(globals, 'Raft'))(host);
     const name = METHODS.find(method => typeof this.#raft[method] !== 'function');
     if (name !== undefined) throw new InputError('noMethod', { name });
   }
@@ -331,6 +337,7 @@ export class Incarnation implements Callee {
     const { applied, settings } = this.#cluster;
     const { index } = message;
     const last = applied.lastIndexOf(this.#id);
+    this.#service?.apply(message);
     if (message.kind === 'snapshot') {
       if (index > this.#saved.indexAtStart) this.snapshotsInstalled += 1;
       return applied.restore(this.#id, index, message.data);
@@ -344,6 +351,7 @@ export class Incarnation implements Callee {
       this.#report(['appliedWrongEntry', { index }]);
     }
     applied.apply(this.#id, index, command);
+    if (this.#service !== null) return;
     if (settings.snapshotEvery === undefined || index % settings.snapshotEvery !== 0) return;
     const data = applied.snapshotOf(this.#id);
     this.#student.world.after(SNAPSHOT_DELAY_US, 'timer', this.#process, () => {

@@ -40,6 +40,10 @@ export class StudentServer implements Server {
     return this.#installedEarlier + (this.incarnation?.snapshotsInstalled ?? 0);
   }
 
+  get snapshotBytes(): number {
+    return this.#saved.durable.snapshotData?.length ?? 0;
+  }
+
   get #state(): State | null {
     return this.incarnation?.state ?? null;
   }

@@ -4,17 +4,14 @@ import { createRequire, SourceMap } from 'node:module';
 import { dirname, join } from 'node:path';
 import { compileFunction } from 'node:vm';
 import { InputError } from '../command/input-error.ts';
-import type { Host, Raft } from '../skeleton.ts';
 import type { Program } from './compile.ts';
 import { GLOBAL_NAMES, type Globals } from './globals.ts';
 
 /** The built-in modules without I/O, clocks or randomness. */
 const ALLOWED_MODULES = /^(node:)?(assert|assert\/strict|events|util)$/;
-const SCRIPT = 'student-raft';
+const SCRIPT = 'student-module';
 const FRAME = new RegExp(`${SCRIPT}:(\\d+):(\\d+)`);
 const requireBuiltIn = createRequire(import.meta.url);
-
-export type RaftClass = new (host: Host) => Raft;
 
 export class StudentModule {
   readonly #program: Program;
@@ -27,17 +24,17 @@ export class StudentModule {
   }
 
   /** Each call gives fresh module-level variables, so that servers share nothing and a crash loses them. */
-  evaluate(globals: Globals): RaftClass {
+  evaluate<T>(globals: Globals, type: 'Raft' | 'KvServer' | 'KvClient'): new (host: object) => T {
     const { file } = this.#program;
-    const module: { exports: { Raft?: unknown } } = { exports: {} };
+    const module: { exports: Record<string, unknown> } = { exports: {} };
     const require = (name: string): unknown => {
       if (ALLOWED_MODULES.test(name)) return requireBuiltIn(name);
       throw new InputError('forbiddenImport', { file, name });
     };
     this.#script(module, module.exports, require, ...GLOBAL_NAMES.map(name => globals[name]));
-    const { Raft } = module.exports;
-    if (typeof Raft !== 'function' || !Raft.prototype) throw new InputError('noExport', { file });
-    return Raft as RaftClass;
+    const found = module.exports[type];
+    if (typeof found === 'function' && found.prototype) return found as new (host: object) => T;
+    throw new InputError(type === 'Raft' ? 'noExport' : 'noServiceExport', { file, type });
   }
 
   /** Returns the error's message, and the innermost line of the student's code in its stack. */

@@ -3,13 +3,14 @@
 import { World } from '../../src/verify/sim/time/world.ts';
 import { Votes } from '../../ui/engine/figure-2.ts';
 import { type Activity, type Failure, RULE_OF, serverName } from '../cluster/failure.ts';
-import type { Implementation, RaftPart, Surroundings } from '../cluster/server.ts';
-import type { InputError } from '../command/input-error.ts';
+import type { Implementation, RaftPart, ServicePart, Surroundings } from '../cluster/server.ts';
+import { InputError } from '../command/input-error.ts';
 import type { Caller } from './calls.ts';
 import type { Silence } from './heartbeats.ts';
-import type { Incarnation } from './incarnation.ts';
+import type { Incarnation, Service } from './incarnation.ts';
 import type { Elections } from './monitor.ts';
 import { StudentServer } from './server.ts';
+import { BadValue } from './state.ts';
 import type { Request, Step, Verdict } from './step.ts';
 import type { StudentModule } from './student-module.ts';
 
@@ -21,24 +22,34 @@ const BUDGETS = {
 
 export interface Listener {
   /** Called before the student's code runs. */
-  begins(server: number, activity: Activity, atMs: number): void;
+  begins(server: number, activity: Activity, atMs: number, isInService: boolean): void;
   /** Called after the event, before it is checked. */
   ended(server: number, step: Step): void;
   printed(server: number, text: string, atMs: number): void;
 }
 
+/** A student's Raft, service or client, while one of its events runs. */
+export interface Running {
+  /** Called once the promises of the event have settled. */
+  endEvent(): void;
+  /** Reports an exception or an unhandled rejection of the student's code. */
+  threw(error: unknown): void;
+}
+
 /** Lets time advance only when the microtask queue is empty, however long a student's chain of awaits is. */
 class DrainingWorld extends World {
-  readonly active = new Set<Incarnation>();
+  readonly active = new Set<Running>();
 
   override async settle(): Promise<void> {
     if (this.active.size > 0) {
       // Node also reports unhandled rejections before it runs an immediate.
       await new Promise(resolve => setImmediate(resolve));
-      for (const incarnation of this.active) incarnation.endEvent();
+      for (const running of this.active) running.endEvent();
       this.active.clear();
     }
     await super.settle();
+    // A scenario's client may have begun its next operation meanwhile.
+    if (this.active.size > 0) await this.settle();
   }
 }
 
@@ -53,18 +64,25 @@ export class Student implements Implementation<StudentServer> {
   readonly checksReplication: boolean;
   /** Gets the servers' requests in place of the network. */
   intercept: ((caller: Caller, request: Request) => void) | null = null;
+  /** Starts the service of part 3 on a server's Raft. */
+  startService: ((id: number, raft: Incarnation) => Service) | null = null;
   readonly #listener: Listener;
   readonly #servers: StudentServer[] = [];
   readonly #spent = { messageStorm: newWindow(0), timerStorm: newWindow(0) };
-  #current: Incarnation | null = null;
+  #current: Running | null = null;
   #refusal: InputError | null = null;
   /** The longest time for which a leader has not called a peer. The peer's election has usually deposed it since. */
   #silence: (Silence & { readonly server: number }) | null = null;
 
-  constructor(module: StudentModule, servers: number, part: RaftPart, listener: Listener) {
+  constructor(
+    module: StudentModule,
+    servers: number,
+    part: RaftPart | ServicePart,
+    listener: Listener,
+  ) {
     this.module = module;
     this.elections = { servers, votes: new Votes(), leaders: new Map() };
-    this.checksPersistence = part === '2C' || part === '2D';
+    this.checksPersistence = part !== '2A' && part !== '2B';
     this.checksReplication = part !== '2A';
     this.#listener = listener;
   }
@@ -99,10 +117,10 @@ export class Student implements Implementation<StudentServer> {
     return this.#servers[id]!.incarnation;
   }
 
-  begin(incarnation: Incarnation, id: number, activity: Activity): void {
-    this.#current = incarnation;
-    this.world.active.add(incarnation);
-    this.#listener.begins(id, activity, this.world.nowMs);
+  begin(running: Running, id: number, activity: Activity, isInService = false): void {
+    this.#current = running;
+    this.world.active.add(running);
+    this.#listener.begins(id, activity, this.world.nowMs, isInService);
   }
 
   end(id: number, step: Step): void {
@@ -118,10 +136,13 @@ export class Student implements Implementation<StudentServer> {
     this.#current?.threw(error);
   }
 
-  /** Ends the run, because the student's file is no Raft that the lab can run. */
-  refuse(error: InputError): void {
+  /** Returns the failure for an exception. A file that the lab cannot run ends the run without one. */
+  verdictOn(error: unknown, module: StudentModule): Verdict {
+    if (error instanceof BadValue) return ['badValue', error.details];
+    if (!(error instanceof InputError)) return ['threw', { error: module.describe(error) }];
     this.#refusal ??= error;
     this.world.halted = true;
+    return null;
   }
 
   /** Counts a request or a timer, and returns a failure once there are too many. */

@@ -123,7 +123,8 @@ export const EN: Words = {
     logNotCompacted: '{server} keeps {entries} entries after its snapshot. The limit is {limit}.',
     snapshotNotUsed: 'A server that lacked discarded entries has not installed a snapshot.',
     needlessSnapshot: 'A snapshot was installed or taken, although no server needed one.',
-    snapshotTooLarge: 'The snapshot of one key has {count} bytes. The limit is {limit}.',
+    snapshotTooLarge:
+      'The snapshot of one key and one client has {count} bytes. The limit is {limit}. Keep only the last request of each client.',
     noLeader: 'The connected majority had no lasting leader within {ms} ms.',
     noAgreement:
       'No command was applied by {count} server(s) within {ms} ms, although it was submitted repeatedly.',
@@ -134,13 +135,33 @@ export const EN: Words = {
     tooManyRequests:
       'The servers sent {count} requests for one election, idle second or batch of commands. The limit is {limit}.',
     tooManyBytes: 'The servers sent {count} bytes. The limit is {limit}.',
+    sentWithHeartbeats:
+      'A command of {server} took {ms} ms on average to reach a majority. The limit is {limit} ms. Send AppendEntries when start() is called, and not only with the next heartbeat.',
     tooSlow: 'A write took {ms} ms on average. The limit is {limit} ms.',
     minorityLeads: '{server} leads, although it has reached only a minority.',
     minorityCommits: 'Entry {index} was applied, although only a minority has it.',
-    minorityAnswers: 'A client was answered by the minority side of a partition.',
-    wrongValue:
-      'From character {at} on, a client read "{value}" from the key {key} instead of "{expected}".',
-    notLinearizable: 'The history of the clients was not shown to be linearizable: {verdict}.',
+    minorityAnswers:
+      'An operation returned on the minority side of a partition. A server may answer ok only after it has applied the entry, and a client must retry until it gets that answer.',
+    valueNotWritten:
+      'The result of {get} at {server} contains {value}, which no client has written to that key.',
+    writeRepeated: 'The result of {get} at {server} shows that {write} took effect more than once.',
+    writeMissing:
+      'The result of {get} at {server} lacks {write}, which had returned before the get was called.',
+    notLinearizable: 'No order of these operations explains the result of {get} at {server}.',
+    historyUndecided: 'The operations on the key {key} have too many orders to be checked.',
+    operationStuck:
+      '{operation} of {server} has not returned within {ms} ms, although the client reaches a majority.',
+    clientStorm:
+      '{server} made more than {limit} calls for {operation} within one second. An election takes time, so pause for 20 ms or more after you have tried all servers.',
+    snapshotAhead:
+      '{server} called host.snapshot() with index {index}, but has applied only index {last}. Pass the index of the last message that apply() has executed.',
+    snapshotNotDue: '{server} called host.snapshot(), although host.snapshotEvery is Infinity.',
+    snapshotTooSoon:
+      '{server} took a snapshot at index {last}, and the next one at index {index}, although host.snapshotEvery is {every}. Each snapshot copies the whole state, so count the entries from the last one.',
+    snapshotOverdue:
+      'The log of {server} has {entries} entries after its snapshot. The limit is {limit}. Call host.snapshot() on every server, also on followers, and count the entries of gets and duplicates too.',
+    memoryGrows:
+      'The field {field} of {server} grew by about {bytes} bytes during {count} operations of one client on one key. Remove a waiting request when it is answered, and keep only the last request of each client.',
     invariant: '{property}: {message}',
     threw: 'The code threw {error}',
     badValue: '{name} of {server} is {value}, but must be of type {type}.',
@@ -152,6 +173,60 @@ export const EN: Words = {
       'The servers set {count} timers within one second. They have {timers} pending timer(s).',
     endlessLoop:
       '{server} is in an endless loop. Time advances only while your code awaits a timer or an RPC.',
+  },
+  causes: {
+    idsChanged:
+      '{client} sent {operation} with {first}, and then with {second}. Choose the ids once for each operation, and repeat them in each retry.',
+    idsReused:
+      '{client} sent {operation} with {ids}, and {otherClient} sent {otherOperation} with {otherIds}, so a server takes one for a duplicate. Use host.id as clientId, and a higher requestId for each operation.',
+    duplicateExecuted:
+      'The request is in the log at indexes {first} and {last}, as a retry may be. Skip duplicates in apply(), on every server: a check in handle() or on the leader alone misses some.',
+    oldDuplicateExecuted:
+      'The request is in the log at indexes {first} and {last}, with another request of {client} between them. Skip each request whose requestId is not above the highest that you have executed for its client.',
+    tableNotRestored:
+      'The request is in the log at indexes {first} and {last}, and {server} restored a snapshot of index {index} between them. Put the table of duplicates into the snapshot, and restore it with the same types of keys.',
+    stateNotRestored:
+      '{server} answered the get after it had restored a snapshot of index {index}. A snapshot must hold the whole state after exactly that entry, and apply() must restore it, also on a running server. JSON.stringify() writes a Map as {}.',
+    returnedWithoutReply:
+      '{operation} of {client} returned, although no reply had ok: true. Retry after null and after ok: false, without a limit.',
+    resultChanged: '{operation} of {client} returned another value than the reply had.',
+    answeredEarly:
+      '{server} answered {operation} before it had applied its entry at index {index}. start() does not commit, so wait until apply() gets the entry.',
+    otherCommand:
+      '{server} started {operation} at index {index}, but another leader committed another command there, and {server} answered ok. Compare both ids of the applied command with those of the waiting request.',
+    localRead:
+      '{server} answered {operation} from its own state, without an entry in the log. That state may be old, even on a server that says it leads. Pass gets through host.start() too.',
+    answeredWithoutEntry:
+      '{server} answered {operation} with ok, but has applied no entry for it. Check isLeader of start(), and record a request in the table of duplicates only when you apply it.',
+    retriedGet:
+      '{operation} was a retry, whose first entry is at index {index}. A duplicate of a get needs a value too: read the key again, or keep the result.',
+    entryWithoutEffect:
+      '{operation} is committed at index {index} with {ids}, but the result does not show it. Execute each entry on every server, also if no request waits there. Keep one requestId for each client in the table of duplicates, and check that its first request passes.',
+    wrongExecution:
+      "The lab found no mistake in the calls and replies. Check how apply() executes put, append and get, that it skips duplicates, and that a key that was never written has the value ''.",
+    clientIdle:
+      '{client} made {calls} call(s) for this operation, and then stopped. Retry until a reply has ok: true, and then return.',
+    successIgnored:
+      '{client} got a reply with ok: true, and keeps calling. Return on that reply, also if its value is empty.',
+    leaderNotCalled:
+      '{client} keeps calling {servers}, but the leader is {leader}. Go on to the next server after null, after ok: false and after a timeout.',
+    leaderRefuses:
+      '{client} keeps calling the leader {leader}, and gets no ok: true in time. The request is in {entries} committed entries that the lab can see. Answer ok when apply() gets the request, also if it is a duplicate.',
+    waitsWithoutEntry:
+      '{client} still waits for handle() of {server}, which started no entry when the request arrived. Answer ok: false if the server does not lead, and end each wait after at most two seconds.',
+    waitsForLostEntry:
+      '{client} still waits for handle() of {server}, whose entry at index {index} was not committed. A leader can be cut off or deposed, so end each wait after at most two seconds, in the server or in the client.',
+    handlerNotWoken:
+      '{client} still waits for handle() of {server}, although its entry at index {index} is committed. Wake the request in apply(), also for a duplicate. A snapshot can skip the entry, so end each wait after at most two seconds.',
+    slowRaft:
+      'Raft took {ms} ms from start() to host.apply(). Send a new entry without waiting for a heartbeat, and commit and apply it when the replies arrive.',
+    slowService:
+      'Raft took {ms} ms of that, and the client made {calls} call(s) for each operation. Let the client begin with the server that answered last, and let apply() wake handle() without polling.',
+  },
+  layers: {
+    raft: 'Raft, in {file}',
+    service: 'the service or its client, in {file}',
+    reference: "the lab's own solution, or its use by your file",
   },
   rules: {
     ...PLAYGROUND.rules,
@@ -188,9 +263,20 @@ export const EN: Words = {
       "§2: a majority that can communicate keeps the cluster available. The time limits are the lab's own.",
     majority: '§5.2, §5.3: elections and commits need a majority.',
     cost: "The lab's limits on messages, bytes and latency.",
+    speed:
+      "The lab's own requirement: a client waits for each write before it sends the next, so a write must take much less than a heartbeat interval.",
+    linearizability:
+      '§8, linearizability: each operation appears to take effect at one instant between its call and its return.',
+    once: '§8: an operation takes effect exactly once, however often its request is sent.',
+    clients:
+      "§8: a client tries other servers until the leader answers. The time limits are the lab's own.",
+    serviceSnapshots:
+      "§7: each server takes snapshots of what it has applied, which bounds its log. The interval is the lab's own.",
+    memory:
+      "The lab's own requirement: memory and snapshots grow with the keys and the clients, but not with the number of operations.",
     invariant: "An invariant of the simulator's reference model.",
     interface:
-      "The lab's own requirement: the code throws no exception, and keeps to the interface of lab/skeleton.ts.",
+      "The lab's own requirement: the code throws no exception, and keeps to the interface of its skeleton.",
     budget: "The lab's limits on the work in one event and in one second.",
   },
   activities: {
@@ -198,6 +284,8 @@ export const EN: Words = {
     timer: 'a timer',
     start: 'start()',
     snapshot: 'snapshot()',
+    apply: 'apply()',
+    operation: 'the operation',
     request: '{method} from {peer}',
     reply: 'the reply of {peer} to {method}',
     lost: 'the loss of {method} to {peer}',
@@ -207,12 +295,15 @@ export const EN: Words = {
     badNumber: '{option} needs a whole number from 1 to {limit}.',
     badLanguage: '--lang must be en or zh.',
     unknownPart:
-      '{name} is no part or scenario. The parts are 2A, 2B, 2C, 2D and 3, and `npm run lab -- --help` lists the scenarios. Name a file with its extension, and put `--` before the options.',
-    twoFiles: 'The lab runs one file, but {first} and {second} were given.',
-    serviceOnlyKontiki:
-      'Part 3 runs only on Kontiki. For your own Raft, choose from 2A, 2B, 2C and 2D.',
-    casesNeedFile: '{name} runs only on a Raft of your own. Name its file.',
-    noFile: 'There is no file {file}. Create it as a copy of lab/skeleton.ts.',
+      '{name} is no part or scenario. The parts are 2A, 2B, 2C, 2D, 3A and 3B, and `npm run lab -- --help` lists the scenarios. Name a file with its extension, and put `--` before the options.',
+    twoFiles:
+      'The lab runs one Raft and one service, but {first} and {second} are of the same kind. A service exports KvServer and KvClient.',
+    raftNeedsFile: '{name} runs only on a Raft of your own. Name its file.',
+    noServiceExport: '{file} must export a class named {type}, as lab/service-skeleton.ts does.',
+    noServiceMethod:
+      'The class {type} has no method {name}(). Keep the methods of lab/service-skeleton.ts.',
+    noFile:
+      'There is no file {file}. Create it as a copy of lab/skeleton.ts, or for part 3 of lab/service-skeleton.ts.',
     notCompiled: '{place} does not compile: {error}',
     forbiddenImport:
       "{file} imports {name}. Of Node's modules, only assert, events and util are available. Use the global timers, Math.random() and the host.",
@@ -221,7 +312,10 @@ export const EN: Words = {
   },
   labels: {
     problem: 'problem',
+    cause: 'cause  ',
     rule: 'rule   ',
+    layer: 'layer  ',
+    client: 'client ',
     server: 'server ',
     event: 'event  ',
     repeat: 'repeat ',
@@ -232,6 +326,10 @@ export const EN: Words = {
   cases: '{cases} small cases',
   smallestCase:
     'smallest case: the events of {server}, one of {servers} servers. A log is shown as its terms.',
+  operations:
+    'the operations that show it, from call to return. … stands for the values of other writes.',
+  answeredBy: 'answered by {server}',
+  inLog: 'log index {indexes}',
   repliesTo: 'the request was {request}',
   casesSkipped: 'not run: the lab cannot fill your added field {field} in its own requests.',
   caseNotShown: 'The playground shows scenarios only, not small cases.',
@@ -239,9 +337,10 @@ export const EN: Words = {
   failedAt: 'failed at {seconds} s',
   passed: '{raft} passed {scenarios} scenario(s) with {seeds} seed(s). Times are virtual.',
   playground: 'The playground shows this run at {url} until you press Ctrl-C.',
-  usage: `Usage: npm run lab -- [FILE] [PART or SCENARIO ...] [OPTIONS]
+  usage: `Usage: npm run lab -- [RAFT] [SERVICE] [PART or SCENARIO ...] [OPTIONS]
 
-Runs the scenarios on the Raft in FILE, or on Kontiki. See docs/guide/lab.md.
+Runs the scenarios on your files, or without a file on Kontiki. In part 3, the lab's own
+Raft or service takes the place of a file that you leave out. See docs/guide/lab.md.
 
   --seed N      the first seed (default: 1)
   --seeds N     the number of seeds (default: 1)

@@ -109,7 +109,8 @@ export const ZH: Words = {
     logNotCompacted: '{server} 在快照之后还保留着 {entries} 个条目，上限是 {limit}。',
     snapshotNotUsed: '有服务器缺少已被丢弃的条目，却没有安装快照。',
     needlessSnapshot: '没有服务器需要快照，却安装或生成了快照。',
-    snapshotTooLarge: '只有一个键的快照有 {count} 字节，上限是 {limit}。',
+    snapshotTooLarge:
+      '只有一个键和一个客户端的快照有 {count} 字节，上限是 {limit}。每个客户端只保留最后一个请求即可。',
     noLeader: '互相连通的多数服务器在 {ms} 毫秒内没有选出稳定的领导者。',
     noAgreement: '命令虽经多次提交，{ms} 毫秒内仍没有被 {count} 台服务器应用。',
     notApplied:
@@ -118,12 +119,30 @@ export const ZH: Words = {
     timedOut: '场景等待服务器或客户端 {ms} 毫秒，仍无结果。',
     tooManyRequests: '一次选举、一秒空闲或一批命令用了 {count} 个请求，上限是 {limit}。',
     tooManyBytes: '服务器共发送了 {count} 字节，上限是 {limit}。',
+    sentWithHeartbeats:
+      '{server} 的命令平均要 {ms} 毫秒才到达多数服务器，上限是 {limit} 毫秒。请在 start() 被调用时就发送 AppendEntries，不要等到下一次心跳。',
     tooSlow: '每次写入平均耗时 {ms} 毫秒，上限是 {limit} 毫秒。',
     minorityLeads: '{server} 只能联系到少数服务器，却成了领导者。',
     minorityCommits: '条目 {index} 只存在于少数服务器上，却被应用了。',
-    minorityAnswers: '分区中的少数一方答复了客户端。',
-    wrongValue: '客户端读取键 {key} 时，从第 {at} 个字符起得到“{value}”，而不是“{expected}”。',
-    notLinearizable: '客户端的操作历史未能证明是线性一致的：{verdict}。',
+    minorityAnswers:
+      '有操作在分区的少数一方返回了。服务器应用了条目之后才能答复 ok，客户端必须重试到获得这个答复为止。',
+    valueNotWritten: '{server} 的 {get} 的结果含有 {value}，但没有客户端向该键写入过它。',
+    writeRepeated: '{server} 的 {get} 的结果表明 {write} 生效了不止一次。',
+    writeMissing: '{server} 的 {get} 的结果缺少 {write}，而这次写入在 get 被调用之前就已返回。',
+    notLinearizable: '这些操作的任何顺序都无法解释 {server} 的 {get} 的结果。',
+    historyUndecided: '键 {key} 上的操作可能的顺序太多，无法检查。',
+    operationStuck: '{server} 能联系到多数服务器，但它的 {operation} 在 {ms} 毫秒内没有返回。',
+    clientStorm:
+      '{server} 在一秒内为 {operation} 发起了超过 {limit} 次调用。选举需要时间，所以试过所有服务器之后，请暂停至少 20 毫秒。',
+    snapshotAhead:
+      '{server} 以索引 {index} 调用了 host.snapshot()，但它只应用到索引 {last}。请传入 apply() 最后执行的那条消息的索引。',
+    snapshotNotDue: 'host.snapshotEvery 是 Infinity，{server} 却调用了 host.snapshot()。',
+    snapshotTooSoon:
+      'host.snapshotEvery 是 {every}，{server} 却在索引 {last} 生成快照后，又在索引 {index} 生成了下一个。每个快照都要复制全部状态，所以请从上一个快照起计数。',
+    snapshotOverdue:
+      '{server} 的日志在快照之后还有 {entries} 个条目，上限是 {limit}。每台服务器（包括跟随者）都要调用 host.snapshot()，get 和重复请求的条目也要计数。',
+    memoryGrows:
+      '一个客户端对一个键执行 {count} 次操作期间，{server} 的字段 {field} 增长了约 {bytes} 字节。等待中的请求得到答复后要删除，每个客户端只保留最后一个请求。',
     invariant: '{property}：{message}',
     threw: '代码抛出了 {error}',
     badValue: '{server} 的 {name} 是 {value}，但其类型必须是 {type}。',
@@ -132,6 +151,60 @@ export const ZH: Words = {
       '服务器在一秒内发送了 {count} 个请求（{megabytes} MB）。它们共有 {timers} 个未触发的计时器。',
     timerStorm: '服务器在一秒内设置了 {count} 个计时器。它们共有 {timers} 个未触发的计时器。',
     endlessLoop: '{server} 陷入了死循环。只有代码在等待计时器或 RPC 时，时间才会前进。',
+  },
+  causes: {
+    idsChanged:
+      '{client} 发送 {operation} 时先用了 {first}，后来又用了 {second}。每个操作只选一次编号，每次重试都沿用它们。',
+    idsReused:
+      '{client} 发送 {operation} 时用了 {ids}，{otherClient} 发送 {otherOperation} 时用了 {otherIds}，所以服务器会把其中一个当作重复请求。请用 host.id 作为 clientId，并为每个操作使用更大的 requestId。',
+    duplicateExecuted:
+      '该请求出现在日志的索引 {first} 和 {last} 处，重试时这很正常。每台服务器都要在 apply() 中跳过重复请求：只在 handle() 中或只在领导者上检查会有遗漏。',
+    oldDuplicateExecuted:
+      '该请求出现在日志的索引 {first} 和 {last} 处，中间还有 {client} 的另一个请求。只要 requestId 不大于该客户端已执行的最大值，就要跳过。',
+    tableNotRestored:
+      '该请求出现在日志的索引 {first} 和 {last} 处，而 {server} 在两者之间恢复了索引 {index} 的快照。请把去重表放进快照，恢复时键的类型要保持不变。',
+    stateNotRestored:
+      '{server} 是在恢复了索引 {index} 的快照之后答复这次 get 的。快照必须包含恰好执行完该条目时的全部状态，apply() 必须恢复它，运行中的服务器也一样。JSON.stringify() 会把 Map 写成 {}。',
+    returnedWithoutReply:
+      '没有任何回复带有 ok: true，{client} 的 {operation} 却返回了。得到 null 或 ok: false 之后都要重试，次数不限。',
+    resultChanged: '{client} 的 {operation} 返回的值与回复中的值不同。',
+    answeredEarly:
+      '{server} 还没有应用索引 {index} 处的条目，就答复了 {operation}。start() 并不提交，请等到 apply() 收到该条目。',
+    otherCommand:
+      '{server} 把 {operation} 放在索引 {index}，但另一个领导者在那里提交了别的命令，{server} 却答复了 ok。请比较所应用的命令与等待中的请求，两个编号都要相同。',
+    localRead:
+      '{server} 没有经过日志，直接用自己的状态答复了 {operation}。即使服务器自认为是领导者，这个状态也可能已经过时。get 也要经过 host.start()。',
+    answeredWithoutEntry:
+      '{server} 对 {operation} 答复了 ok，却没有应用过它的条目。请检查 start() 返回的 isLeader，并且只在应用请求时才把它记入去重表。',
+    retriedGet:
+      '{operation} 是一次重试，它的第一个条目在索引 {index}。重复的 get 也需要一个值：再读一次该键，或者保留上次的结果。',
+    entryWithoutEffect:
+      '{operation} 已在索引 {index} 提交（{ids}），但结果中看不到它。每台服务器都要执行每个条目，即使没有请求在那里等待。去重表要为每个客户端各记一个 requestId，并确认它的第一个请求不会被跳过。',
+    wrongExecution:
+      "实验没有在调用和回复中发现错误。请检查 apply() 如何执行 put、append 和 get，是否跳过重复请求，以及从未写入的键的值是否为 ''。",
+    clientIdle:
+      '{client} 为这个操作发起 {calls} 次调用后就停下了。请重试到某个回复带有 ok: true，然后返回。',
+    successIgnored:
+      '{client} 已经得到带有 ok: true 的回复，却还在继续调用。得到这样的回复就要返回，即使它的值为空。',
+    leaderNotCalled:
+      '{client} 一直在调用 {servers}，但领导者是 {leader}。得到 null、ok: false 或超时之后，请换下一台服务器。',
+    leaderRefuses:
+      '{client} 一直在调用领导者 {leader}，却没有及时得到 ok: true。实验能看到 {entries} 个含有该请求的已提交条目。apply() 收到该请求时就要答复 ok，即使它是重复的。',
+    waitsWithoutEntry:
+      '{client} 仍在等待 {server} 的 handle()，而请求到达时它没有追加条目。不是领导者就答复 ok: false，并且每次等待最多两秒。',
+    waitsForLostEntry:
+      '{client} 仍在等待 {server} 的 handle()，而它在索引 {index} 的条目没有被提交。领导者可能被隔离或被取代，所以每次等待最多两秒，在服务器或客户端中计时都可以。',
+    handlerNotWoken:
+      '索引 {index} 的条目已经提交，{client} 却仍在等待 {server} 的 handle()。请在 apply() 中唤醒请求，重复的请求也一样。快照可能跳过该条目，所以每次等待最多两秒。',
+    slowRaft:
+      'Raft 从 start() 到 host.apply() 用了 {ms} 毫秒。新条目不要等心跳才发送，回复到达时就提交并应用。',
+    slowService:
+      '其中 Raft 用了 {ms} 毫秒，客户端为每个操作发起 {calls} 次调用。请让客户端先找上次答复它的服务器，并让 apply() 直接唤醒 handle()，不要轮询。',
+  },
+  layers: {
+    raft: 'Raft，位于 {file}',
+    service: '服务或其客户端，位于 {file}',
+    reference: '实验自带的答案，或你的文件对它的使用',
   },
   rules: {
     ...PLAYGROUND.rules,
@@ -159,8 +232,15 @@ export const ZH: Words = {
     progress: '§2：只要多数服务器能互相通信，集群就可用。时限是实验自己的要求。',
     majority: '§5.2、§5.3：选举和提交都需要多数。',
     cost: '实验对消息数、字节数和延迟的限制。',
+    speed: '实验自己的要求：客户端要等一次写入完成才发送下一次，所以写入耗时必须远小于心跳间隔。',
+    linearizability: '§8，线性一致性：每个操作看起来都在它的调用与返回之间的某一瞬间生效。',
+    once: '§8：无论请求发送多少次，操作都恰好生效一次。',
+    clients: '§8：客户端不断尝试其他服务器，直到领导者答复。时限是实验自己的要求。',
+    serviceSnapshots:
+      '§7：每台服务器为已应用的内容生成快照，使日志长度有界。间隔是实验自己的要求。',
+    memory: '实验自己的要求：内存和快照可以随键和客户端的数量增长，但不能随操作次数增长。',
     invariant: '模拟器参考模型的不变式。',
-    interface: '实验自己的要求：代码不抛出异常，并遵守 lab/skeleton.ts 的接口。',
+    interface: '实验自己的要求：代码不抛出异常，并遵守骨架的接口。',
     budget: '实验对单个事件和每秒工作量的限制。',
   },
   activities: {
@@ -168,6 +248,8 @@ export const ZH: Words = {
     timer: '计时器',
     start: 'start()',
     snapshot: 'snapshot()',
+    apply: 'apply()',
+    operation: '操作',
     request: '来自 {peer} 的 {method}',
     reply: '{peer} 对 {method} 的回复',
     lost: '发往 {peer} 的 {method} 丢失',
@@ -177,12 +259,14 @@ export const ZH: Words = {
     badNumber: '{option} 需要一个 1 到 {limit} 之间的整数。',
     badLanguage: '--lang 只能是 en 或 zh。',
     unknownPart:
-      '{name} 不是部分或场景的名称。部分有 2A、2B、2C、2D 和 3，`npm run lab -- --help` 会列出所有场景。文件名要带扩展名，选项之前要有 `--`。',
-    twoFiles: '一次只能运行一个文件，但给出了 {first} 和 {second}。',
-    serviceOnlyKontiki:
-      '第 3 部分只能在 Kontiki 上运行。你自己的 Raft 请从 2A、2B、2C 和 2D 中选择。',
-    casesNeedFile: '{name} 只能在你自己的 Raft 上运行，请给出文件名。',
-    noFile: '找不到文件 {file}。请复制 lab/skeleton.ts 来创建它。',
+      '{name} 不是部分或场景的名称。部分有 2A、2B、2C、2D、3A 和 3B，`npm run lab -- --help` 会列出所有场景。文件名要带扩展名，选项之前要有 `--`。',
+    twoFiles:
+      '一次只能运行一个 Raft 和一个服务，但 {first} 和 {second} 属于同一类。服务要导出 KvServer 和 KvClient。',
+    raftNeedsFile: '{name} 只能在你自己的 Raft 上运行，请给出文件名。',
+    noServiceExport: '{file} 必须像 lab/service-skeleton.ts 那样导出名为 {type} 的类。',
+    noServiceMethod: '类 {type} 缺少方法 {name}()。请保留 lab/service-skeleton.ts 的各个方法。',
+    noFile:
+      '找不到文件 {file}。请复制 lab/skeleton.ts 来创建它；第 3 部分则复制 lab/service-skeleton.ts。',
     notCompiled: '{place} 无法编译：{error}',
     forbiddenImport:
       '{file} 导入了 {name}。Node 的模块中只能使用 assert、events 和 util。请改用全局计时器、Math.random() 和 host。',
@@ -191,7 +275,10 @@ export const ZH: Words = {
   },
   labels: {
     problem: '问题',
+    cause: '原因',
     rule: '规则',
+    layer: '层次',
+    client: '客户',
     server: '节点',
     event: '事件',
     repeat: '重现',
@@ -202,6 +289,9 @@ export const ZH: Words = {
   cases: '{cases} 个小用例',
   smallestCase:
     '最小用例：{server} 的各个事件，集群共 {servers} 台服务器。日志以各条目的任期表示。',
+  operations: '能说明问题的操作，时间为从调用到返回。… 代表其他写入的值。',
+  answeredBy: '由 {server} 答复',
+  inLog: '日志索引 {indexes}',
   repliesTo: '对应的请求是 {request}',
   casesSkipped: '未运行：实验无法在自己的请求中填写你添加的字段 {field}。',
   caseNotShown: '演练场只展示场景，不展示小用例。',
@@ -209,9 +299,10 @@ export const ZH: Words = {
   failedAt: '在第 {seconds} 秒失败',
   passed: '{raft}：{scenarios} 个场景、{seeds} 个种子全部通过。以上均为虚拟时间。',
   playground: '演练场在 {url} 展示这次运行，按 Ctrl-C 结束。',
-  usage: `用法：npm run lab -- [文件] [部分或场景 ...] [选项]
+  usage: `用法：npm run lab -- [RAFT 文件] [服务文件] [部分或场景 ...] [选项]
 
-在文件中的 Raft 上运行各场景；不给文件则运行 Kontiki。详见 docs/zh/guide/lab.md。
+在你的文件上运行各场景；不给文件则运行 Kontiki。在第 3 部分，没有给出的 Raft 或服务
+由实验自带的答案代替。详见 docs/zh/guide/lab.md。
 
   --seed N      第一个种子（默认为 1）
   --seeds N     种子个数（默认为 1）

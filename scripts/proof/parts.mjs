@@ -100,10 +100,12 @@ export const NIGHTLY_PARTS = {
     'verify-tests': step(120, ...testsOf('verify')),
     lab: step(
       40,
-      node('scripts/lab.mjs', 'test/verify/lab-kit/fixture-raft.ts', '--seeds', '50'),
+      node('scripts/lab.mjs', 'lab/reference/raft.ts', '--seeds', '50'),
+      node('scripts/lab.mjs', 'lab/reference/service.ts', '--seeds', '20'),
       node('scripts/lab.mjs', '--seeds', '10'),
     ),
     'lab-mutants': step(60, tsx('test/verify/lab-kit/mutation/measure.ts')),
+    'lab-service-mutants': step(20, tsx('test/verify/lab-kit/mutation/measure.ts', 'services')),
     'storage-mutants': step(60, node('test/verify/mutation/measure.ts', 'storage')),
     coverage: step(60, tsx('scripts/sim-coverage.ts', '--seeds', '1-200')),
   },

@@ -35,6 +35,7 @@ const CHINESE = {
           page('服务器', '/zh/operate/server'),
           page('学习 Raft', '/zh/guide/learn'),
           page('实验：测试你自己的 Raft', '/zh/guide/lab'),
+          page('实验第 3 部分：键值服务', '/zh/guide/lab-service'),
           page('全部页面（英文）', '/contents'),
         ],
       },

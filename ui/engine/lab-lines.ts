@@ -2,6 +2,7 @@
 
 import type { Message } from '../../src/core/raft/messages.ts';
 import type { RoleName } from '../../src/core/raft/report.ts';
+import { type LabOperation, readOperations } from './lab-history.ts';
 import { Problem } from './problem.ts';
 import type { LineReader, Seen } from './seen.ts';
 
@@ -43,12 +44,15 @@ export function isLabLine(line: string): boolean {
 
 export class LabLines implements LineReader {
   verdict: string | null = null;
+  operations: readonly LabOperation[] = [];
 
   read(text: string, line: number): Seen | null {
     if (text === '') return null;
     try {
       if (isLabLine(text)) return seenOf(JSON.parse(text), line);
-      this.verdict = (JSON.parse(text) as { violation: string }).violation.toString();
+      const { violation, operations = [] } = JSON.parse(text);
+      this.verdict = violation.toString();
+      this.operations = readOperations(operations);
       return null;
     } catch {
       throw new Problem('badTrace', String(line));

@@ -2,6 +2,7 @@
 // far it is.
 
 import { decoderOf } from './decoder.ts';
+import type { LabOperation } from './lab-history.ts';
 import { isLabLine, LabLines } from './lab-lines.ts';
 import type { Correction } from './lines/corrections.ts';
 import type { Example } from './lines/kinds.ts';
@@ -25,6 +26,8 @@ export interface LogFinding extends Finding, Gaps {
   readonly readTo: number | null;
   /** One line of each kind. */
   readonly examples: readonly Example[];
+  /** Empty unless this is a run of the lab whose history is not linearizable. */
+  readonly operations: readonly LabOperation[];
 }
 
 /** A regular expression with named groups, or what a person has corrected in the page's own reading. */
@@ -74,7 +77,8 @@ export class LogFile {
     };
     const readTo = hasRoom ? null : this.#lines;
     const examples = this.#reader?.examples ?? [];
-    return { recording, finding: { ...recording.finding, ...gaps, readTo, examples } };
+    const operations = this.#reader instanceof LabLines ? this.#reader.operations : [];
+    return { recording, finding: { ...recording.finding, ...gaps, readTo, examples, operations } };
   }
 
   #read(text: string): boolean {

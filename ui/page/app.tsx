@@ -1,6 +1,7 @@
 import { Controls } from './controls.tsx';
 import { Fidelity } from './fidelity.tsx';
 import { Happened } from './happened.tsx';
+import { History } from './history.tsx';
 import { Lanes } from './lanes.tsx';
 import { LessonPanel } from './lesson-panel.tsx';
 import { LineReading } from './line-reading.tsx';
@@ -127,6 +128,7 @@ function Stage() {
     <>
       <div class="stage">
         <Branches />
+        <History />
         <div class="picture">
           <Ring />
           <Logs />

@@ -8,6 +8,7 @@ import { applyTheme } from './theme.ts';
 import './style.css';
 import './touch.css';
 import './reading.css';
+import './history.css';
 import './phone.css';
 
 const wished = new URLSearchParams(location.search).get('lang') ?? recall('language');

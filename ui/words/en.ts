@@ -190,6 +190,8 @@ export const EN: Words = {
     timingHelp:
       'A round trip must be much shorter than the election timeout (§5.6). With a delay of 200 ms, votes come too late and nobody leads. A timeout of 1000 ms repairs that.',
     breakIt: 'Break it:',
+    history:
+      'Each operation takes effect between its call and its return. No such order gives the red result. … stands for other writes.',
     labFailed: 'The lab failed this run:',
     preVote: 'Pre-vote: ask before raising the term',
     checkQuorum: 'A leader that no majority answers steps down',

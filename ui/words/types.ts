@@ -176,6 +176,7 @@ export type UiWord =
   | 'timingHelp'
   | 'breakIt'
   | 'labFailed'
+  | 'history'
   | 'preVote'
   | 'checkQuorum'
   | 'skip'

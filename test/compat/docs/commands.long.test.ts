@@ -197,7 +197,10 @@ test(
 
 const SIMULATIONS = commandsOf('docs/internals/simulator.md');
 /** test/verify/lab-kit/command.long.test.ts runs these. */
-for (const line of commandsOf('docs/guide/lab.md')) tried.add(line);
+for (const line of ['docs/guide/lab.md', 'docs/guide/lab-service.md'].flatMap(page =>
+  commandsOf(page),
+))
+  tried.add(line);
 
 test.each(SIMULATIONS)(
   'the pages of the simulator: %s',

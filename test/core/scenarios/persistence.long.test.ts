@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { kontikiLab } from '../../../lab/kontiki/kontiki.ts';
-import { ServiceLab } from '../../../lab/kontiki/service-lab.ts';
+import { KontikiServiceLab } from '../../../lab/kontiki/service-lab.ts';
 
 describe('Persistence', () => {
   test('all restart terms survive', async () => {
@@ -24,7 +24,7 @@ describe('Persistence', () => {
   });
 
   test('power loss all nodes acked survive', async () => {
-    const lab = await new ServiceLab({ servers: 3, snapshotEvery: 16 }).open();
+    const lab = await new KontikiServiceLab({ servers: 3, snapshotEvery: 16 }).open();
     for (let round = 0; round < 10; round++) {
       let stop = false;
       const writer = lab.spawn(async client => {

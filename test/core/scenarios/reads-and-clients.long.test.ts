@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
-import type { KvClient } from '../../../lab/kontiki/kv-client.ts';
+import type { Client } from '../../../lab/cluster/service-lab.ts';
 import { encodeKvCommand, type KvMachine } from '../../../lab/kontiki/kv-machine.ts';
 import type { KontikiServer } from '../../../lab/kontiki/server.ts';
-import { ServiceLab } from '../../../lab/kontiki/service-lab.ts';
+import { KontikiServiceLab } from '../../../lab/kontiki/service-lab.ts';
 import { expectShortLogs } from '../../../lab/scenarios/scenario.ts';
 import { CoreCluster } from '../../support/core-cluster.ts';
 
@@ -18,7 +18,11 @@ const LEASES = {
 };
 
 /** Reads at this server; what it answers, as soon as it does. */
-function readAt(lab: ServiceLab, server: KontikiServer, key: string): { value: string | null } {
+function readAt(
+  lab: KontikiServiceLab,
+  server: KontikiServer,
+  key: string,
+): { value: string | null } {
   const outcome: { value: string | null } = { value: null };
   const ready = () => {
     outcome.value = (server.machine as KvMachine).get(key);
@@ -28,19 +32,19 @@ function readAt(lab: ServiceLab, server: KontikiServer, key: string): { value: s
   return outcome;
 }
 
-function leaderOf(lab: ServiceLab): KontikiServer {
+function leaderOf(lab: KontikiServiceLab): KontikiServer {
   const leading = lab.servers.filter(({ driver }) => driver?.isLeader);
   leading.sort((a, b) => b.raft.currentTerm - a.raft.currentTerm);
   return leading[0]!;
 }
 
-async function appendTen(client: KvClient): Promise<void> {
+async function appendTen(client: Client): Promise<void> {
   for (let i = 0; i < 10; i++) await client.append('k', `${i} `);
 }
 
 describe('Reads', () => {
   test('readindex reused id after pause (etcd #20418): an answer from before the pause is void', async () => {
-    const lab = await new ServiceLab({ servers: 3 }).open();
+    const lab = await new KontikiServiceLab({ servers: 3 }).open();
     await lab.run(client => client.put('k', 'old'));
     const leader = leaderOf(lab);
     const asking = lab.servers.find(server => server !== leader)!;
@@ -107,7 +111,7 @@ describe('Reads', () => {
   });
 
   test('restart singleton read after replay', async () => {
-    const lab = await new ServiceLab({ servers: 1 }).open();
+    const lab = await new KontikiServiceLab({ servers: 1 }).open();
     for (let round = 0; round < 10; round++) {
       await lab.run(client => client.append('k', `${round} `));
       await lab.restart(0);
@@ -122,7 +126,7 @@ describe('Reads', () => {
 
 describe('Clients', () => {
   test('log bounded while minority down', async () => {
-    const lab = await new ServiceLab({ servers: 3, snapshotEvery: 16 }).open();
+    const lab = await new KontikiServiceLab({ servers: 3, snapshotEvery: 16 }).open();
     await lab.run(appendTen);
     lab.crash(2);
     for (let round = 0; round < 20; round++) {
@@ -135,7 +139,7 @@ describe('Clients', () => {
   });
 
   test('duplicate after timeout same reply, session survives snapshot and restart', async () => {
-    const lab = await new ServiceLab({ servers: 3, snapshotEvery: 16 }).open();
+    const lab = await new KontikiServiceLab({ servers: 3, snapshotEvery: 16 }).open();
     const data = encodeKvCommand(['append', 'k', 'x']);
     let session = 0;
     let answers = 0;
@@ -157,9 +161,10 @@ describe('Clients', () => {
       await lab.run(appendTen.bind(null));
       await lab.restart(...lab.ids);
     }
-    await lab.run(async client => {
-      expect((await client.get('k')).match(/x/g)).toHaveLength(1);
-    });
+    // The lab's clients would reject a value that none of them has written.
+    const read = readAt(lab, lab.server(await lab.leader()), 'k');
+    await lab.until(2000, () => read.value !== null);
+    expect(read.value!.match(/x/g)).toHaveLength(1);
     expect(answers).toBe(18);
     lab.finish();
   });

@@ -40,7 +40,7 @@ test('servers share no module-level variable, and a restart keeps only what was 
 test('both languages have the same placeholders', () => {
   const placeholders = (texts: Readonly<Record<string, string>>) =>
     Object.entries(texts).map(([name, text]) => [name, new Set(text.match(/\{\w+\}/g))]);
-  for (const table of ['failures', 'activities', 'inputErrors'] as const) {
+  for (const table of ['failures', 'causes', 'layers', 'activities', 'inputErrors'] as const) {
     expect(placeholders(WORDS.zh[table])).toEqual(placeholders(WORDS.en[table]));
   }
 });

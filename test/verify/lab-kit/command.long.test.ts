@@ -3,16 +3,27 @@
 import { spawn } from 'node:child_process';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import type { Page } from 'playwright-core';
 import { afterAll, describe, expect, test } from 'vitest';
 import { SCENARIOS } from '../../../lab/scenarios/index.ts';
 import { commandsIn, samplesOf } from '../../compat/docs/pages.ts';
 import { browserPath, launchBrowser } from '../../support/browser.ts';
 import { endWithThisProcess } from '../../support/process-children.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
-import { CLASSIC_BUGS, type Edit, editedFixture, RARE_BUGS } from './student-bugs.ts';
+import { NO_FLUSH } from './guide-rules.ts';
+import { LOCAL_READ, SERVICE } from './service-bugs.ts';
+import {
+  CLASSIC_BUGS,
+  type Edit,
+  editedFixture,
+  FIXTURE,
+  RARE_BUGS,
+  SECOND_RAFT,
+} from './student-bugs.ts';
 
 const TEST_MS = 300_000;
 const PAGE = 'docs/guide/lab.md';
+const SERVICE_PAGE = 'docs/guide/lab-service.md';
 const STALE_VOTE = CLASSIC_BUGS.find(({ kind }) => kind === 'votedForStale')!.edits;
 const directory = temporaryDirectory();
 afterAll(() => removeDirectory(directory));
@@ -39,13 +50,18 @@ function write(source: string | readonly Edit[]): string {
   return 'my-raft.ts';
 }
 
+function writeService(edits: readonly Edit[]): string {
+  writeFileSync(join(directory, 'my-kv.ts'), editedFixture(edits, SERVICE));
+  return 'my-kv.ts';
+}
+
 /** Returns the arguments of a printed `npm run lab` command. */
 const argumentsOf = (command: string) => command.split(' ').slice(4);
 
 describe('npm run lab', { timeout: TEST_MS }, () => {
   test('prints one line for each scenario that Kontiki passes', async () => {
     const { code, output } = await lab('2a', 'write-latency');
-    const lines = output.match(/^✓ (2A|3 ) [\w-]+ +\d+\.\d s +\d+ messages +\d+ kB$/gm);
+    const lines = output.match(/^✓ (2A|3A) [\w-]+ +\d+\.\d s +\d+ messages +\d+ kB$/gm);
     expect(lines).toHaveLength(SCENARIOS.filter(({ part }) => part === '2A').length + 1);
     expect(code).toBe(0);
   });
@@ -128,8 +144,8 @@ describe('npm run lab', { timeout: TEST_MS }, () => {
   test.each([
     [['missing.ts'], 'There is no file missing.ts'],
     [['2E'], '2E is no part or scenario'],
-    [['a.ts', 'b.ts'], 'The lab runs one file'],
-    [['a.ts', '3'], 'Part 3 runs only on Kontiki'],
+    [[resolve(FIXTURE), resolve(SECOND_RAFT)], 'The lab runs one Raft and one service'],
+    [[resolve(SERVICE), '2A'], '2A runs only on a Raft of your own'],
     [['election-cases'], 'election-cases runs only on a Raft of your own'],
     [['--seeds', '0'], '--seeds needs a whole number'],
     [['--seed'], '--seed needs a whole number'],
@@ -142,28 +158,81 @@ describe('npm run lab', { timeout: TEST_MS }, () => {
   test.each([
     ['export class Raft {\n  start( {\n', 'my-raft.ts:3:1 does not compile'],
     ['export default class {}', 'must export a class named Raft'],
+    ['export class KvClient {}', 'must export a class named KvServer'],
     ['export class Raft {}', 'has no method requestVote()'],
     ["export { Stats as Raft } from 'node:fs';", 'my-raft.ts imports node:fs'],
   ])('refuses the file %j', async (source, text) => {
     expect(await lab(write(source))).toEqual({ code: 2, output: expect.stringContaining(text) });
   });
 
+  test('runs the first commands of part 3, and the skeleton fails at its first task', async () => {
+    const [copy, first] = commandsIn(samplesOf(SERVICE_PAGE, 'sh'));
+    const [, from, to] = copy!.split(' ');
+    copyFileSync(from!, join(directory, to!));
+    const { code, output } = await lab(...argumentsOf(first!));
+    expect(output).toMatch(/get\(\) is not implemented \(my-kv.ts:\d+\)/);
+    expect(code).toBe(1);
+  });
+
+  test('prints the failure of part 3 that its pages show', async () => {
+    const { code, output } = await lab(writeService(LOCAL_READ.edits));
+    for (const page of [SERVICE_PAGE, 'docs/zh/guide/lab-service.md']) {
+      expect(output).toContain(samplesOf(page, 'text')[0]!.text);
+    }
+    expect(code).toBe(1);
+  });
+
+  test('runs part 3 on a slow Raft, with or without a service, and names that layer', async () => {
+    for (const files of [[write([NO_FLUSH])], [writeService([]), write([NO_FLUSH])]]) {
+      const { code, output } = await lab(...files, '3');
+      expect(output).toMatch(/✗ 3A write-latency.*Raft took \d+ ms.*Raft, in my-raft.ts/s);
+      expect(output).toContain(`npm run lab -- ${files.join(' ')} write-latency --seed 1`);
+      expect(code).toBe(1);
+    }
+  });
+
+  test('ends a loop of a client', async () => {
+    const { output } = await lab(writeService([['for (;;) {', 'for (;;); {']]));
+    expect(output).toMatch(/C0 is in an endless loop.*its client, in my-kv.ts/s);
+  });
+
   const browser = browserPath();
-  test.skipIf(browser === null)('--open shows the failure in the playground', async () => {
-    const run = start([write(STALE_VOTE), 'longer-older-log', '--open']);
+
+  /** Runs the lab with `--open`, and gives its page to `check`. */
+  async function opened(
+    args: readonly string[],
+    check: (page: Page) => Promise<void>,
+  ): Promise<void> {
+    const run = start([...args, '--open']);
     const chromium = await launchBrowser(browser!, TEST_MS);
     try {
       await expect.poll(run.output, { timeout: TEST_MS }).toContain('http://127.0.0.1');
       const page = await chromium.newPage({ locale: 'en' });
       page.setDefaultTimeout(TEST_MS);
       await page.goto(/http:\S+/.exec(run.output())![0]);
-      expect(await page.textContent('form.tool .broken')).toContain('Its own log ends at index');
-      await page.waitForURL(/step=/);
-      await page.reload();
-      expect(await page.textContent('.cause')).toMatch(/S\d ← S\d voteRequest/);
+      await check(page);
     } finally {
       run.child.kill('SIGTERM');
       await Promise.all([chromium.close(), run.ended]);
     }
-  });
+  }
+
+  test.skipIf(browser === null)('--open shows the failure in the playground', () =>
+    opened([write(STALE_VOTE), 'longer-older-log'], async page => {
+      expect(await page.textContent('form.tool .broken')).toContain('Its own log ends at index');
+      await page.waitForURL(/step=/);
+      await page.reload();
+      expect(await page.textContent('.cause')).toMatch(/S\d ← S\d voteRequest/);
+    }),
+  );
+
+  test.skipIf(browser === null)('--open draws a stale get after the write that it lacks', () =>
+    opened([writeService(LOCAL_READ.edits), LOCAL_READ.scenario], async page => {
+      expect(await page.textContent('form.tool .broken')).toContain('from its own state');
+      const put = (await page.locator('.history p', { hasText: 'append(' }).boundingBox())!;
+      const get = (await page.locator('.history .wrong', { hasText: 'get(' }).boundingBox())!;
+      expect(get.x).toBeGreaterThan(put.x + put.width);
+      expect(get.y).toBeGreaterThan(put.y + put.height);
+    }),
+  );
 });

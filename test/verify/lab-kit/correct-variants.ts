@@ -1,4 +1,4 @@
-// Other ways to write a correct Raft, at the limits that the lab's page states, as edits of fixture-raft.ts.
+// Other ways to write a correct Raft, at the limits that the lab's page states, as edits of lab/reference/raft.ts.
 
 import type { Edit } from './student-bugs.ts';
 
@@ -107,12 +107,6 @@ export const CORRECT_VARIANTS: Readonly<Record<string, readonly Edit[]>> = {
       'this.#advanceCommit();',
       'const old = this.commitIndex; this.#advanceCommit(); if (this.commitIndex > old) this.#broadcast();',
     ],
-  ],
-  'replication with heartbeats only': [
-    ['BATCH_MAX = 20', 'BATCH_MAX = 1e6'],
-    ['if (!this.#isFlushDue) {', 'if (false) {'],
-    ['if (last < this.#lastIndex) void this.#replicate(peer);', ''],
-    ['reply.conflictIndex);\n      void this.#replicate(peer);', 'reply.conflictIndex);'],
   ],
   'all common designs together': ALL_DESIGNS,
   'one request with entries in flight, and empty heartbeats': [

@@ -34,6 +34,8 @@ const START_SAVES_LAST: Edit[] = [
 const SAVE_LATER =
   'void (async () => { for (let i = 0; i < 5; i++) await null; this.#save(); })();';
 
+export const NO_FLUSH: Edit = ['if (!this.#isFlushDue) {', 'if (false) {'];
+
 export const SILENT_LEADER = bug('no snapshot is sent', 'noHeartbeat', 'behind-after-crash', [
   'const last = isCompacted',
   'if (isCompacted) return; const last = isCompacted',
@@ -167,6 +169,17 @@ export const GUIDE_RULES: Readonly<Record<string, readonly StudentBug[]>> = {
       'return prevLogIndex;',
     ]),
   ],
+  'Send a new entry when `start()` is called, and not only with the next heartbeat. It must reach a majority within 30 ms':
+    [
+      bug('entries are sent only with heartbeats', 'sentWithHeartbeats', 'speed', NO_FLUSH),
+      bug(
+        'entries are sent only with the fastest heartbeats',
+        'sentWithHeartbeats',
+        'speed',
+        NO_FLUSH,
+        ['MS = 100', 'MS = 40'],
+      ),
+    ],
   'Send each entry to each follower about once': known('the whole log is sent each time'),
   'at most four requests for each command': [
     bug('five requests for each command', 'tooManyRequests', 'burst', [

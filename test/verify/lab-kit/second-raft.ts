@@ -1,4 +1,4 @@
-// A second correct Raft, written independently of fixture-raft.ts. It sends all missing entries at once, and never stops
+// A second correct Raft, written independently of lab/reference/raft.ts. It sends all missing entries at once, and never stops
 // its heartbeat timer.
 
 import type {

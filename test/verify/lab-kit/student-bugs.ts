@@ -1,9 +1,9 @@
-// Classic mistakes in a Raft, as edits of fixture-raft.ts, and the failure by which the lab must name each.
+// Classic mistakes in a Raft, as edits of lab/reference/raft.ts, and the failure by which the lab must name each.
 
 import { readFileSync } from 'node:fs';
 import type { FailureKind } from '../../../lab/cluster/failure.ts';
 
-export const FIXTURE = 'test/verify/lab-kit/fixture-raft.ts';
+export const FIXTURE = 'lab/reference/raft.ts';
 export const SECOND_RAFT = 'test/verify/lab-kit/second-raft.ts';
 
 /** The text to find must occur exactly once. */
@@ -17,10 +17,10 @@ export interface StudentBug {
   readonly edits: readonly Edit[];
 }
 
-export function editedFixture(edits: readonly Edit[]): string {
-  let source = readFileSync(FIXTURE, 'utf8');
+export function editedFixture(edits: readonly Edit[], file = FIXTURE): string {
+  let source = readFileSync(file, 'utf8');
   for (const [find, replace] of edits) {
-    if (source.split(find).length !== 2) throw new Error(`not once in ${FIXTURE}: ${find}`);
+    if (source.split(find).length !== 2) throw new Error(`not once in ${file}: ${find}`);
     source = source.replace(find, () => replace);
   }
   return source;

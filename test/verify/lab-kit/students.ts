@@ -7,14 +7,14 @@ import { STUDENT_CHECKS } from '../../../lab/checks.ts';
 import type { Failure } from '../../../lab/cluster/failure.ts';
 import { type Result, runStudent } from '../../../lab/run.ts';
 import { SCENARIOS } from '../../../lab/scenarios/index.ts';
-import type { RaftScenario } from '../../../lab/scenarios/scenario.ts';
+import { isOfService, type RaftScenario } from '../../../lab/scenarios/scenario.ts';
 import { compile } from '../../../lab/student/compile.ts';
 import { StudentModule } from '../../../lab/student/student-module.ts';
 import { describeFailure, WORDS } from '../../../lab/words/words.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { type Edit, editedFixture, type StudentBug } from './student-bugs.ts';
 
-const RAFT_SCENARIOS = SCENARIOS.filter(scenario => scenario.part !== '3');
+const RAFT_SCENARIOS = SCENARIOS.filter((one): one is RaftScenario => !isOfService(one));
 
 export function scenarioNamed(name: string): RaftScenario {
   return RAFT_SCENARIOS.find(scenario => scenario.name === name)!;
@@ -25,10 +25,10 @@ export async function resultOf(name: string, edits: readonly Edit[]): Promise<Re
   return runStudent(check, await moduleOf(edits), { seed: 1 });
 }
 
-export async function moduleOf(edits: readonly Edit[]): Promise<StudentModule> {
+export async function moduleOf(edits: readonly Edit[], file?: string): Promise<StudentModule> {
   const directory = temporaryDirectory();
   try {
-    writeFileSync(join(directory, 'raft.ts'), editedFixture(edits));
+    writeFileSync(join(directory, 'raft.ts'), editedFixture(edits, file));
     return new StudentModule(await compile('raft.ts', directory));
   } finally {
     removeDirectory(directory);

@@ -1,4 +1,4 @@
-// A correct Raft on the lab's skeleton. The tests run it as it is, and with the bugs of student-bugs.ts planted.
+// A complete solution of part 2. A student's service runs on this Raft if the student names no other.
 
 import type {
   AppendEntriesArgs,
@@ -10,7 +10,7 @@ import type {
   RequestVoteArgs,
   RequestVoteReply,
   StartResult,
-} from '../../../lab/skeleton.ts';
+} from '../skeleton.ts';
 
 const HEARTBEAT_MS = 100;
 const ELECTION_MS = 300;

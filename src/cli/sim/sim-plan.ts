@@ -25,6 +25,7 @@ const MAY_BE_ZERO =
 /** Settings that not every drawn plan has. */
 const OPTIONAL = {
   marksLeaderships: true,
+  readsAskQuorum: true,
   autoRepair: true,
   storedSchedules: true,
   migrations: true,

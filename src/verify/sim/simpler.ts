@@ -28,6 +28,7 @@ const SETTINGS: readonly Partial<Plan>[] = [
   { leaseReads: false },
   { preVoteShare: 1 },
   { commitsTravelAlong: false },
+  { readsAskQuorum: false },
   { uncommittedBytesMax: DEFAULTS.uncommittedBytesMax },
   { sessionsMax: SESSIONS_MAX },
   { leaseShare: 0 },

@@ -175,6 +175,8 @@ export interface Plan {
   readonly preVoteShare: number;
   /** A new commit index is sent with the next append, not at once. */
   readonly commitsTravelAlong: boolean;
+  /** A read asks only a quorum at first, as whole nodes always do. */
+  readonly readsAskQuorum?: boolean;
   /** Bare drivers give each leadership a unique mark, as whole nodes always do (raft/marks.ts). */
   readonly marksLeaderships?: boolean;
   /** The most bytes of uncommitted entries that a leader accepts. */

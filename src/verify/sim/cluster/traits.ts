@@ -10,7 +10,7 @@ export function settingsOf(plan: Plan): Omit<RaftConfig, 'id' | 'random'> {
   const window = { commitsTravelAlong, appendEntriesMax, inflightMessagesMax, uncommittedBytesMax };
   // The log keeps so few entries that a slow follower needs some that are gone.
   const kept = { trailingEntries, heldEntriesMax: 10 * trailingEntries };
-  const rest = { leaseReads, promoteLagMax: 50 };
+  const rest = { leaseReads, readsAskQuorum: plan.readsAskQuorum ?? false, promoteLagMax: 50 };
   return { ...DEFAULTS, electionTicks, heartbeatTicks, ...window, ...kept, ...rest };
 }
 

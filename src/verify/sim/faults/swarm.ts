@@ -217,6 +217,7 @@ function drawRareSettings({ seed, stack, plan }: SimulateOptions, classes: reado
     // Without a fault nobody campaigns but in the beginning, when all may do so together.
     preVoteShare: classes.length > 0 ? seldom('preVote', 0.08, () => 0.5, 1) : 1,
     commitsTravelAlong: seldom('news of commits', 0.6, () => true, false),
+    readsAskQuorum: seldom('rounds of reads', 0.6, () => true, false),
     marksLeaderships: seldom('marks', 0.8, () => true, false),
     uncommittedBytesMax: seldom(
       'uncommitted',

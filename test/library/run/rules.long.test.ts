@@ -186,7 +186,7 @@ describe('the succession', () => {
   });
 });
 
-describe('rule 18', () => {
+describe('rule 19', () => {
   const reporting = (world: VirtualLaunchers) =>
     world.machines.filter(one =>
       launcherOf(one).problems.some(({ name }) => name === 'PORT_BLOCKED'),

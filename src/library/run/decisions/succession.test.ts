@@ -53,7 +53,7 @@ describe('rule 13', () => {
   });
 });
 
-describe('rule 18', () => {
+describe('rule 19', () => {
   const misses = (id: number, ...others: number[]) => reporting(id, { host: '', port: 0 }, others);
 
   test.each<[string, RosterChange[], number[], boolean]>([

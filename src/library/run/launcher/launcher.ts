@@ -303,7 +303,7 @@ export class Launcher implements Router {
     }
   }
 
-  /** Rule 18. */
+  /** Rule 19. */
   #yields(facts: SuccessionFacts): boolean {
     const { clock, log } = this.#parts;
     if (clock.now() < this.#yieldAt || !this.#ports.isRecorded || !isCutOff(facts)) return false;

@@ -1,4 +1,4 @@
-// Rule 18: probes the client ports of the other launchers, and records in the roster which ones this node can't reach.
+// Rule 19: probes the client ports of the other launchers, and records in the roster which ones this node can't reach.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { NodeId } from '../../../core/raft/types.ts';

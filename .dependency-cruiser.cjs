@@ -81,7 +81,7 @@ const MODULES = {
   sqlite: ['base', 'raft', 'members', 'node', 'storage'],
   frameworks: ['base', 'node', 'entry', 'coordination', 'console', 'health', 'sqlite'],
   app: ['base', 'node', 'entry', 'sqlite', 'frameworks'],
-  run: [...BELOW_NODE, 'console', 'node', 'entry', 'sqlite', 'frameworks', 'app'],
+  run: [...BELOW_NODE, 'tls', 'console', 'node', 'entry', 'sqlite', 'frameworks', 'app'],
   testing: ['base', 'raft', 'replica', 'node', 'stores', 'sim'],
   cli: [
     'base',

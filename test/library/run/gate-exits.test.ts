@@ -156,10 +156,9 @@ describe('a deposed node', () => {
     const folder = temporaryDirectory();
     onTestFinished(() => removeDirectory(folder));
     const path = join(folder, 'data.db');
-    {
-      using db = new (sqlite().DatabaseSync)(path);
-      db.exec('CREATE TABLE t (a NOT NULL)');
-    }
+    const db = new (sqlite().DatabaseSync)(path);
+    db.exec('CREATE TABLE t (a NOT NULL)');
+    db.close();
     const majority = new Majority();
     const { gate } = majority;
     void majority.asked().then(() => majority.depose());

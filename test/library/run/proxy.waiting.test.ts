@@ -220,6 +220,17 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
     await expect.poll(() => local.requests.all.size).toBe(0);
   });
 
+  test('an upgrade with HTTP/1.0 works, as nginx may send it', async () => {
+    const { application, ...nodes } = await setUp();
+    application.on('upgrade', (_, socket: Socket) =>
+      socket.end('HTTP/1.1 101 Switching\r\nUpgrade: websocket\r\n\r\nhello'),
+    );
+    const head = 'GET / HTTP/1.0\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n';
+    const client = raw(nodes[entry].port, head);
+    await client.closed;
+    expect(client.received).toMatch(/^HTTP\/1.1 101.*\r\n\r\nhello$/s);
+  });
+
   test('rule 12: a request waits while no application serves, and gets 100 Continue only then', async () => {
     const { seen, local, ...nodes } = await setUp(hashing);
     nodes.active.router.route = null;
@@ -555,7 +566,7 @@ describe('the proxy', () => {
     const waiting: http.ServerResponse[] = [];
     const { active } = await setUp(
       ({ url }, response) => (url === '/wait' ? waiting.push(response) : response.end('ok')),
-      { socketsMax: 6 },
+      { socketsMax: 5 },
     );
     const busy = raw(active.port, GET.replace('/', '/wait'));
     await expect.poll(() => waiting.length).toBe(1);
@@ -569,6 +580,54 @@ describe('the proxy', () => {
     waiting[0]!.end('late');
     await expect.poll(() => busy.received).toMatch(/late$/);
     expect(clients.slice(2).map(({ socket }) => socket.closed)).toEqual([false, false]);
+  });
+
+  test('refuses requests at its limit and says why, but still answers the probes', async () => {
+    const { active, seen } = await setUp(() => {}, { socketsMax: 9 });
+    for (let i = 0; i < 4; i++) raw(active.port, GET);
+    await expect.poll(() => seen.length).toBe(4);
+    expect((await send(active.port)).status).toBe(503);
+    expect((await send(active.port, { path: '/_kontiki/live' })).status).toBe(200);
+    expect(active.logged).toEqual([expect.stringContaining('ulimit -n')]);
+  });
+
+  test('rule 9: an answer below 500 and a slow download are progress', async () => {
+    const { active, local } = await setUp(({ url }, response) => {
+      if (url === '/large') response.end(Buffer.alloc(50_000_000));
+      else response.writeHead(Number(url!.slice(1))).end();
+    });
+    const progressAfter = async (path: string) => {
+      await send(active.port, { path });
+      return [local.requests.showProgress(), local.requests.showProgress()];
+    };
+    expect(await progressAfter('/404')).toEqual([true, false]);
+    expect(await progressAfter('/500')).toEqual([false, false]);
+    raw(active.port, GET.replace('/', '/large')).socket.pause();
+    await expect.poll(() => [0, 1].every(() => local.requests.showProgress())).toBe(true);
+  });
+
+  test('gives no other client a connection that has had a 5xx or a POST', async () => {
+    const { active, seen } = await setUp(({ method }, response) =>
+      response.writeHead(method === 'GET' ? 500 : 200).end(),
+    );
+    for (let i = 0; i < 10; i++) await send(active.port, { method: i % 2 ? 'GET' : 'POST' });
+    expect(new Set(seen.map(({ socket }) => socket)).size).toBe(10);
+  });
+
+  test('repeats a GET at the successor, although the lost node still takes connections', async () => {
+    const { standby, remote } = await setUp();
+    const dying = socketsWith(1).createServer(socket =>
+      socket.once('data', () => {
+        socket.destroy();
+        setTimeout(() => (standby.router.route = remote), 100);
+      }),
+    );
+    standby.router.route = { ...remote, key: 'earlier', port: await listening(dying) };
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+    onTestFinished(() => clock.mockRestore());
+    const { status } = await send(standby.port);
+    clock.mockRestore();
+    expect(status).toBe(200);
   });
 
   test('answers 408 to a head that takes a minute, and closes a connection that stays idle', async () => {

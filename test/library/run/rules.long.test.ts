@@ -2,6 +2,7 @@
 
 import { hostname } from 'node:os';
 import { describe, expect, test } from 'vitest';
+import type { LocalRoute } from '../../../src/library/run/launcher/route.ts';
 import { applicationOf, counterOf, healthOf, launcherOf, serving, started } from './scenes.ts';
 import { type Machine, START_MS, type VirtualLaunchers } from './virtual-launchers.ts';
 
@@ -18,6 +19,23 @@ describe('an epoch', () => {
     expect(await counterOf(world)).toBe(1);
     expect(launcherOf(world.active!).status.lastFailure!.reason).toContain('--start-timeout');
   });
+
+  test.each([
+    [null, true],
+    [502, false],
+  ])(
+    'rule 9: if the probe gets %s, answers to clients keep it running: %s',
+    async (status, isKept) => {
+      await using world = await serving();
+      const application = Object.assign(applicationOf(world.active!), { isHung: true, status });
+      const { requests } = launcherOf(world.active!).route as LocalRoute;
+      for (let i = 0; i < 10; i++) {
+        requests.hasAnswered = true;
+        await world.clock.advance(5000);
+      }
+      expect(application.isRunning).toBe(isKept);
+    },
+  );
 
   test('rule 9: it ends after 30 s of failed probes, in which the application was not suspended', async () => {
     await using world = await serving();

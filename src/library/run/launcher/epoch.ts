@@ -225,12 +225,16 @@ export class Epoch {
     };
     // Null unless a probe is open or has failed.
     let doubtedSince: number | null = null;
+    let reportsFailure = false;
     const timer = every(clock, INSPECT_MS, () => {
       if (this.route === null) return;
       if (application.mustRestart) this.stop();
       this.#recordAccess().catch(() => {});
       const now = runningMs();
-      if (doubtedSince !== null && application.hasReadMore(requests.all)) doubtedSince = now;
+      // A probe may wait behind other requests. One that gets a 5xx counts, or static files would hide a dead backend.
+      const isBusy = requests.showProgress() && !reportsFailure;
+      if (doubtedSince !== null && (application.hasReadMore(requests.all) || isBusy))
+        doubtedSince = now;
     });
     onAbort(this.#ended.signal, () => timer.cancel());
     for (;;) {
@@ -238,6 +242,7 @@ export class Epoch {
       if (this.route === null) return;
       doubtedSince ??= runningMs();
       const problem = await application.probe();
+      reportsFailure = (problem?.status ?? 0) >= 500;
       if (problem === null || (problem.status !== null && problem.status < 500))
         doubtedSince = null;
       else if (this.route !== null && runningMs() - doubtedSince >= UNREADY_MS_MAX)

@@ -5,17 +5,28 @@ export interface OpenRequest {
   readonly isEndless: boolean;
   /** For a request with a body: the launcher's port of its connection, and the bytes that the system has taken there. */
   readonly upload?: { readonly port: number; readonly sentBytes: number } | undefined;
+  /** Whether the launcher holds the application's answer up, because the client reads slowly. */
+  readonly waitsForClient?: boolean;
   /** Ends it with an error. */
   cut(): void;
 }
 
 export class OpenRequests<R extends OpenRequest = OpenRequest> {
   readonly all = new Set<R>();
+  /** Is set when the application sends part of an answer below 500. */
+  hasAnswered = false;
   #onFinished: (() => void)[] = [];
 
   delete(request: R): void {
     this.all.delete(request);
     this.changed();
+  }
+
+  /** Whether the application has answered since the previous call, or waits for a client. */
+  showProgress(): boolean {
+    const { hasAnswered } = this;
+    this.hasAnswered = false;
+    return hasAnswered || this.all.values().some(({ waitsForClient }) => waitsForClient);
   }
 
   /** Call it when a request has become endless. */

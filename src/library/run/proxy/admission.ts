@@ -13,12 +13,16 @@ export interface HoldLimits {
 const WINDOW = { min: 2, growth: 1.5 };
 /** After this time, a held request whose client has ended its side counts as abandoned. */
 const ABANDONED_MS = 1000;
+/** A launcher that is dying may still take a connection, and so use up the one repetition. */
+const REPEAT_MS = 1000;
 
 export class Admission {
   readonly #limits: HoldLimits;
   readonly #routeOf: () => Route | null;
   /** In the order in which they are sent. */
   readonly #held: Exchange[] = [];
+  /** Requests that are repeated once their route has changed, or at this time. */
+  readonly #lost = new Map<Exchange, { readonly key: string; readonly at: number }>();
   readonly #unanswered = new Set<Exchange>();
   /** The key of the route to which the window belongs. */
   #key: string | undefined;
@@ -48,7 +52,13 @@ export class Admission {
     this.#held.unshift(exchange);
   }
 
+  lost(exchange: Exchange, key: string): void {
+    this.#unanswered.delete(exchange);
+    this.#lost.set(exchange, { key, at: performance.now() + REPEAT_MS });
+  }
+
   answered(exchange: Exchange): void {
+    if (this.#lost.delete(exchange)) return;
     if (this.#unanswered.delete(exchange)) return this.#release();
     const at = this.#held.indexOf(exchange);
     if (at >= 0) this.#held.splice(at, 1);
@@ -56,6 +66,11 @@ export class Admission {
 
   tick(now: number): void {
     const route = this.#routeOf();
+    for (const [exchange, { key, at }] of this.#lost) {
+      if (route?.key === key && now < at) continue;
+      this.#lost.delete(exchange);
+      this.#held.unshift(exchange);
+    }
     for (const exchange of [...this.#held]) {
       const waitedMs = now - exchange.arrivedAt;
       if (exchange.client.hasEnded && waitedMs >= ABANDONED_MS) exchange.client.destroy();

@@ -37,14 +37,10 @@ export function requestOf({ firstLine, fields }: Head): Request {
   if (method === 'CONNECT') throw new InvalidMessage('CONNECT is not supported', 501);
   const isHttp10 = minor === '0';
   const framing = framingOf(fields) ?? 0;
-  // Servers of CGI and WSGI read an underscore as a hyphen.
-  const hasAlias = fields.some(
-    ({ name }) => name === 'content_length' || name === 'transfer_encoding',
-  );
-  if (hasAlias || (isHttp10 && framing === 'chunked')) throw unclearLength();
+  if (isHttp10 && framing === 'chunked') throw unclearLength();
   const options = tokensOf(fields, 'connection');
   // Some clients offer HTTP/2 with each request. With a body, the offer is ignored.
-  const mayUpgrade = !isHttp10 && framing === 0 && options.includes('upgrade');
+  const mayUpgrade = framing === 0 && options.includes('upgrade');
   return {
     firstLine,
     fields,
@@ -76,6 +72,11 @@ export function answerOf({ firstLine, fields }: Head, { method, isUpgrade }: Req
 
 export function isReading({ method }: Request): boolean {
   return method === 'GET' || method === 'HEAD';
+}
+
+/** Whether no server can find a body in it. Those of CGI and WSGI read `Content_Length` as `Content-Length`. */
+export function isPlainGet({ method, framing, fields }: Request): boolean {
+  return method === 'GET' && framing === 0 && !fields.some(({ name }) => name.includes('_'));
 }
 
 /** The value of the last field of this name. */

@@ -144,7 +144,6 @@ test.each([
   'Content-Length: 1\xa0\r\n\r\na',
   'Content-Length : 1\r\n\r\na',
   'Content-Length: 9999999999999999\r\n\r\n',
-  'Content_Length: 1\r\n\r\na',
   'Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n',
   'Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n',
   'Transfer-Encoding: identity\r\n\r\n',

@@ -87,8 +87,8 @@ export class Upstreams {
 
   /**
    * @param owner Identifies the client's connection.
-   * @param isOwned Leaves the connection to that owner from now on. An application that leaves a body unread, or sends one
-   * in answer to HEAD, would otherwise mix it into another client's request or answer.
+   * @param isOwned Leaves the connection to that owner from now on. An application that leaves a body unread, sends one
+   * in answer to HEAD, or fails after its answer would otherwise harm another client's request.
    */
   take(destination: Destination, owner: string, isOwned: boolean): Upstream {
     const { name, isApplication } = destination;

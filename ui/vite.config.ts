@@ -4,6 +4,7 @@ import { defineConfig, type Plugin } from 'vite';
 import { MUTANTS } from '../test/verify/mutants/mutants.ts';
 import { plant } from '../test/verify/mutants/plant.ts';
 import { BROKEN_RULES, type BrokenCores, type Piece } from './broken.ts';
+import { LOG_READERS_FILE, LOG_READERS_SOURCE } from './log-readers.ts';
 import { RULES_PAGE, rulesPage } from './rules-page.ts';
 
 const root = import.meta.dirname;
@@ -24,6 +25,26 @@ function partsOnDemand(): Plugin {
         resolve(outDir, 'simulator.js'),
         await bundled('simulator', [], resolve(root, '../src/verify/sim/run.ts'), true),
       );
+    },
+  };
+}
+
+/** Unlike the other parts, these are also served during development. */
+function logReaders(): Plugin {
+  const script = async (): Promise<string> => {
+    const source = await bundled('log-readers', [], resolve(root, 'engine/log-file.ts'), true);
+    return `globalThis.${LOG_READERS_SOURCE} = ${JSON.stringify(source)};\n`;
+  };
+  return {
+    name: 'log-readers',
+    async writeBundle() {
+      writeFileSync(resolve(outDir, LOG_READERS_FILE), await script());
+    },
+    configureServer({ middlewares }) {
+      middlewares.use(`/${LOG_READERS_FILE}`, (_, response, fail) => {
+        response.setHeader('content-type', 'text/javascript');
+        script().then(text => response.end(text), fail);
+      });
     },
   };
 }
@@ -95,5 +116,5 @@ export default defineConfig({
   },
   worker: { format: 'iife' },
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
-  plugins: [partsOnDemand(), plainScript()],
+  plugins: [partsOnDemand(), logReaders(), plainScript()],
 });

@@ -1,9 +1,8 @@
 // A seed of the simulator, run again in the browser.
 
 import type { SimulateOptions, Violation } from '../../src/verify/sim/types.ts';
-import { STEPS_MAX } from './log-file.ts';
 import { Problem } from './problem.ts';
-import { Recording } from './recording.ts';
+import { Recording, STEPS_MAX } from './recording.ts';
 import type { Seen } from './seen.ts';
 import { TraceReader } from './trace-lines.ts';
 

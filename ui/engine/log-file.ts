@@ -8,13 +8,11 @@ import type { Correction } from './lines/corrections.ts';
 import type { Example } from './lines/kinds.ts';
 import { plain } from './lines/parts.ts';
 import { Problem } from './problem.ts';
-import { type Finding, Recording } from './recording.ts';
+import { type Finding, Recording, STEPS_MAX } from './recording.ts';
 import type { Gaps, LineReader, Seen } from './seen.ts';
 import { TextReader } from './text-lines.ts';
 import { isTrace, TraceLines } from './trace-lines.ts';
 
-/** More of them nobody walks through, and each takes its place in memory. */
-export const STEPS_MAX = 100_000;
 const LINES_MAX = 1_000_000;
 /** What stands behind that in a line is left out: a file without lines would be joined piece by piece. */
 const LINE_MAX = 1_000_000;

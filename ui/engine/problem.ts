@@ -5,6 +5,7 @@ export type ProblemName =
   | 'badLink'
   | 'noRule'
   | 'fromFolder'
+  | 'notLoaded'
   | 'tooLarge'
   | 'emptyLog'
   | 'manyServers'

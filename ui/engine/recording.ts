@@ -13,6 +13,9 @@ import { type LogPart, SeenLog } from './seen-log.ts';
 import { isAtLeast } from './size.ts';
 import { blank } from './views.ts';
 
+/** More of them nobody walks through, and each takes its place in memory. */
+export const STEPS_MAX = 100_000;
+
 const STEPS_SHOWN = 60;
 const SPELLS_SHOWN = 60;
 const TRAILS_SHOWN = 100;

@@ -10,7 +10,7 @@ import { type Simulator, simulated, type Verdict } from './elsewhere.ts';
 import type { Size } from './frame.ts';
 import { type Hint, hunt } from './hunt.ts';
 import { prepare } from './lesson.ts';
-import { type LogFinding, type Reading, readFile, readText } from './log-file.ts';
+import type { LogFinding, Reading } from './log-file.ts';
 import { Player, type Shown } from './player.ts';
 import { Problem } from './problem.ts';
 import type { Recording } from './recording.ts';
@@ -32,10 +32,13 @@ function sizeOf(stride: Stride): Size {
   return stride === 'stop' ? 'turn' : stride;
 }
 
+export type LogReaders = Pick<typeof import('./log-file.ts'), 'readFile' | 'readText'>;
+
 /** What is large or seldom asked for is loaded when it is. */
 export interface Parts {
   core(broken: string): Promise<CoreClass>;
   simulator(): Promise<Simulator>;
+  logReaders(): Promise<LogReaders>;
   /** Hears which share of a long file has been read. */
   reading(share: number): void;
 }
@@ -86,6 +89,7 @@ export class Studio {
     reading: Reading,
     step: number | null = null,
   ): Promise<{ shown: Shown; finding: LogFinding }> {
+    const { readFile, readText } = await this.#parts.logReaders();
     const { recording, finding } =
       typeof log === 'string'
         ? readText(log, reading)

@@ -4,7 +4,7 @@ import type { BrokenCores } from '../broken.ts';
 import type { Simulator } from './elsewhere.ts';
 import { Problem } from './problem.ts';
 import type { CoreClass } from './server.ts';
-import { Studio } from './studio.ts';
+import { type LogReaders, Studio } from './studio.ts';
 
 export type Wish = Exclude<keyof Studio, symbol>;
 
@@ -16,7 +16,14 @@ export interface Asked {
   readonly home: string;
 }
 
+/** The page's answer to `needsReaders`: the source of the log readers, or null if it could not load them. */
+export interface Supplied {
+  readonly source: string | null;
+}
+
 let home = '';
+let supply: (source: Supplied['source']) => void;
+let logReaders: LogReaders | undefined;
 
 /** What few visitors need are files of their own beside the page. */
 async function beside<T>(file: string, load: (url: string) => Promise<T>): Promise<T> {
@@ -35,15 +42,29 @@ async function loadCore(name: string): Promise<CoreClass> {
   const piece = Object.hasOwn(pieces, name) ? pieces[name] : undefined;
   if (piece === undefined) throw new Problem('noRule', name);
   const source = core.slice(0, piece.from) + piece.text + core.slice(piece.to);
+  return (await evaluate<{ Raft: CoreClass }>(source)).Raft;
+}
+
+async function loadLogReaders(): Promise<LogReaders> {
+  const source = await new Promise<Supplied['source']>(resolve => {
+    supply = resolve;
+    self.postMessage({ needsReaders: true });
+  });
+  if (source === null) throw new Problem('notLoaded');
+  return evaluate(source);
+}
+
+async function evaluate<Module>(source: string): Promise<Module> {
   const url = URL.createObjectURL(new Blob([source], { type: 'text/javascript' }));
-  const { Raft } = (await import(/* @vite-ignore */ url)) as { Raft: CoreClass };
+  const module = (await import(/* @vite-ignore */ url)) as Module;
   URL.revokeObjectURL(url);
-  return Raft;
+  return module;
 }
 
 const studio = new Studio({
   reading: share => self.postMessage({ share }),
   core: loadCore,
+  logReaders: async () => (logReaders ??= await loadLogReaders()),
   simulator: () => {
     return beside('simulator.js', url => import(/* @vite-ignore */ url) as Promise<Simulator>);
   },
@@ -51,8 +72,9 @@ const studio = new Studio({
 
 /** One wish after the other: some wait for a file, and none may be answered out of turn. */
 let turn = Promise.resolve();
-self.onmessage = ({ data }: MessageEvent<Asked>) => {
-  turn = turn.then(() => answer(data));
+self.onmessage = ({ data }: MessageEvent<Asked | Supplied>) => {
+  if ('source' in data) supply(data.source);
+  else turn = turn.then(() => answer(data));
 };
 
 async function answer({ id, wish, args, home: page }: Asked): Promise<void> {

@@ -2,9 +2,10 @@
 
 import { signal } from '@preact/signals';
 import type { Studio } from '../engine/studio.ts';
-import type { Asked, Wish } from '../engine/worker.ts';
+import type { Asked, Supplied, Wish } from '../engine/worker.ts';
 // Part of the page's own file: a page opened from a folder may not load a worker from another one.
 import EngineWorker from '../engine/worker.ts?worker&inline';
+import { LOG_READERS_FILE, LOG_READERS_SOURCE } from '../log-readers.ts';
 
 type Answer<W extends Wish> = Awaited<ReturnType<Studio[W]>>;
 
@@ -14,6 +15,8 @@ interface Reply {
   readonly error?: string;
   /** Not an answer: so much of what was asked for is done. */
   readonly share?: number;
+  /** Not an answer: the worker waits for the source of the log readers. */
+  readonly needsReaders?: true;
 }
 
 /** Of a long file, which share has been read. */
@@ -27,7 +30,8 @@ const HOME = new URL('.', document.baseURI).href;
 
 function begun(): Worker {
   const fresh = new EngineWorker();
-  fresh.onmessage = ({ data: { id, value, error, share } }: MessageEvent<Reply>) => {
+  fresh.onmessage = ({ data: { id, value, error, share, needsReaders } }: MessageEvent<Reply>) => {
+    if (needsReaders) return supplyReaders(fresh);
     if (share !== undefined) {
       shareRead.value = share;
       return;
@@ -43,6 +47,17 @@ function begun(): Worker {
     waiting.clear();
   };
   return fresh;
+}
+
+function supplyReaders(to: Worker): void {
+  const script = document.createElement('script');
+  script.src = HOME + LOG_READERS_FILE;
+  script.onload = script.onerror = () => {
+    script.remove();
+    const supplied: Supplied = { source: Reflect.get(globalThis, LOG_READERS_SOURCE) ?? null };
+    to.postMessage(supplied);
+  };
+  document.head.append(script);
 }
 
 /** Ends whatever the engine is at; nobody is told what would have come of it. */

@@ -264,6 +264,7 @@ export const EN: Words = {
     noLesson: 'There is no such lesson.',
     badLink: 'It was cut or changed.',
     noRule: 'This rule can not be taken out.',
+    notLoaded: 'The page could not load its reader of logs. Check the connection, and try again.',
     fromFolder:
       'A page that was opened from a folder can not load this part. `kontiki playground` serves it.',
     tooLarge: 'This run is too large for a browser. `kontiki sim` has no limit.',

@@ -254,6 +254,7 @@ export const ZH: Words = {
     noLesson: '没有这一课。',
     badLink: '链接被截断或被改动。',
     noRule: '不能去掉这条规则。',
+    notLoaded: '页面未能加载日志读取器。请检查网络连接后重试。',
     fromFolder: '直接从文件夹打开的页面无法加载这一部分，请用 `kontiki playground` 打开。',
     tooLarge: '这次运行对浏览器来说太大了。`kontiki sim` 没有限制。',
     emptyLog: '日志里没有一行写明服务器及其状态。请点击下面各行中的单词，指明它们的含义。',

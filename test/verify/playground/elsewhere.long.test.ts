@@ -20,6 +20,7 @@ import { SAMPLE_LOG } from '../../../ui/lessons/sample-log.ts';
 const parts = {
   core: () => Promise.reject(new Error('no broken core is needed')),
   simulator: () => Promise.resolve(simulator),
+  logReaders: () => import('../../../ui/engine/log-file.ts'),
   reading: () => {},
 };
 

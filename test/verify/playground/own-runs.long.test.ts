@@ -89,6 +89,17 @@ describe.skipIf(path === null)('the playground', { timeout: PATIENCE_MS }, () =>
     expect(await page.locator('.broken, .harm').count()).toBe(0);
   });
 
+  test('the readers of logs are loaded on demand, and again after a failure', async () => {
+    await page.route('**/log-readers.js', route => route.abort());
+    await open('#lesson=election');
+    await page.evaluate(`location.hash = 'lesson=own'`);
+    await see('.problem', EN.problems.notLoaded);
+    await page.unroute('**/log-readers.js');
+    await press(EN.ui.lessons);
+    await page.locator('.menu').getByText(EN.lessons['own']!.title).click();
+    await page.waitForSelector('.tool .broken');
+  });
+
   test('a step before the fault is undecided in a log that tells no commits, and holds in a complete one', async () => {
     await open('#lesson=own');
     for (const [told, term, verdict] of [

@@ -257,6 +257,9 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
     await page.goto(`${pathToFileURL(join(root, 'dist/ui/index.html'))}#lesson=election&step=7`);
     await page.waitForSelector('.page');
     expect(await text(page, '.server.leader .name')).toBe('S1');
+    await page.goto(`${pathToFileURL(join(root, 'dist/ui/index.html'))}#lesson=own`);
+    await page.waitForSelector('.tool .broken, .problem');
+    expect(await page.locator('.problem').allTextContents()).toEqual([]);
     await page.close();
   });
 

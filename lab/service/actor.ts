@@ -47,6 +47,7 @@ export class Actor implements Running {
       pendingTimers: new Set(),
       timerSet: () => this.abortOn(student.spend('timerStorm', 1)),
       fire: callback => this.run({ kind: 'timer' }, callback),
+      threw: error => this.threw(error),
       print: text => student.print(this.process.node, text),
     });
     const made = new (module.evaluate<T>(globals, type))(host);

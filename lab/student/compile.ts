@@ -42,6 +42,8 @@ export async function compile(file: string, directory: string): Promise<Program>
       format: 'cjs',
       platform: 'node',
       target: 'node26',
+      // Turns import() into require(), which the lab provides.
+      supported: { 'dynamic-import': false },
       sourcemap: 'external',
       sourcesContent: false,
       // An ES module is strict, and a script is not.

@@ -200,6 +200,7 @@ export class Incarnation implements Callee, Running {
       pendingTimers: this.#timers,
       timerSet: () => this.#spend('timerStorm', 1),
       fire: callback => this.#run({ kind: 'timer' }, callback),
+      threw: error => this.threw(error),
       print: text => this.#student.print(this.#id, text),
     });
     const host: Host = {

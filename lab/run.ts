@@ -205,8 +205,7 @@ class Run<Lab extends Cluster> {
       if (error instanceof InputError) throw error;
       failure = error instanceof ScenarioFailed ? error.failure : unexpected(error);
     }
-    const recording =
-      this.#recorder?.text(failure && this.#describe!(failure), failure?.operations) ?? null;
+    const recording = this.#recorder?.text(failure, this.#describe!) ?? null;
     const { messages, bytes } = lab.network;
     const { nowMs: virtualMs, hash } = lab.world;
     return { failure, virtualMs, messages, bytes, hash, prints: this.#prints, recording };

@@ -59,7 +59,8 @@ export class KvServer {
   /**
    * Called on every server, in the order of the log, and never during host.start().
    * 3A: executes a command unless it is a duplicate, and wakes the handle() that waits for it.
-   * 3B: calls host.snapshot() when a snapshot is due, and restores the state from a snapshot.
+   * 3B: calls host.snapshot() when a snapshot is due, and restores the state from a snapshot. A snapshot that covers
+   * the index of a waiting request does not show that the request was executed.
    */
   apply(_message: ApplyMsg): void {
     throw new Error('apply() is not implemented');

@@ -143,6 +143,13 @@ export interface Cause {
     | 'oldDuplicateExecuted'
     | 'tableNotRestored'
     | 'stateNotRestored'
+    | 'clientForgotten'
+    | 'answeredBySnapshot'
+    | 'inheritedKey'
+    | 'emptyString'
+    | 'commandEncoding'
+    | 'snapshotEncoding'
+    | 'notAwaited'
     | 'returnedWithoutReply'
     | 'resultChanged'
     | 'answeredEarly'
@@ -192,6 +199,18 @@ export class ScenarioFailed extends Error {
     super(`at ${atMs} virtual ms: ${JSON.stringify(failure)}`);
     this.failure = failure;
   }
+}
+
+/** The details that hold a log index if they are numbers. */
+const INDEX_DETAILS = ['index', 'first', 'last', 'lost', 'prevLogIndex'];
+
+/** Returns the log indexes that the text of a failure names, or else those of its operations, in ascending order. */
+export function indexesNamed({ details, cause, operations = [] }: Failure): number[] {
+  const named = INDEX_DETAILS.flatMap(name => [details[name], cause?.details[name]]);
+  const ofOperations = operations.flatMap(({ indexes }) => [indexes?.[0], indexes?.at(-1)]);
+  const isIndex = (value: unknown): value is number => typeof value === 'number' && value > 0;
+  const indexes = (named.some(isIndex) ? named : ofOperations).filter(isIndex);
+  return [...new Set(indexes)].sort((a, b) => a - b);
 }
 
 export function serverName(id: number): string {

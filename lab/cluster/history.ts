@@ -75,7 +75,11 @@ export class History {
       parts.filter(part => part === writtenBy(write)).length;
     const writes = operations.filter(one => writtenBy(one) !== null);
     const last = writes.at(-1);
-    const isMissing = last !== undefined && last.returnTime < get.callTime && countOf(last) === 0;
+    const isMissing =
+      last !== undefined &&
+      writtenBy(last) !== '' &&
+      last.returnTime < get.callTime &&
+      countOf(last) === 0;
     return {
       operations,
       get,
@@ -118,7 +122,7 @@ function writtenBy({ input }: KvOperation): string | null {
   return input.kind === 'get' ? null : input.value;
 }
 
-/** Splits a result into the values of single writes. The scenarios write each value once, and end it with `;`. */
+/** Splits a result into the values of single writes. The scenarios write each value but '' once, and end it with `;`. */
 function partsOf({ output }: KvOperation): string[] {
   return output ? output.split(/(?<=;)/) : [];
 }
@@ -130,8 +134,16 @@ function partsOf({ output }: KvOperation): string[] {
 function restricted(all: readonly KvOperation[], kept: ReadonlySet<number>): KvOperation[] {
   const others = all.filter((_, i) => !kept.has(i));
   const dropped = new Map(others.map(one => [writtenBy(one), one.input.kind]));
+  const emptied = others.find(({ input }) => input.kind === 'put' && input.value === '');
+  const puts = new Set(all.filter(({ input }) => input.kind === 'put').map(writtenBy));
+  // A put of '' leaves no value in a result. Each later get that begins with no other put may have read it.
+  const mayHaveReadEmpty = (one: KvOperation): boolean =>
+    one.input.kind === 'get' &&
+    one.returnTime > (emptied?.callTime ?? Infinity) &&
+    !partsOf(one).some(part => puts.has(part));
   return all
     .filter((one, i) => kept.has(i) && !partsOf(one).some(part => dropped.get(part) === 'put'))
+    .filter(one => !mayHaveReadEmpty(one))
     .map(one => {
       const parts = partsOf(one).filter(part => !dropped.has(part));
       return one.output ? { ...one, output: parts.join('') } : one;

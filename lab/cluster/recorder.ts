@@ -1,10 +1,9 @@
 // Records a scenario in the format that the playground reads (ui/engine/lab-lines.ts): one line for each delivered
 // message, change of a server's state, change of the partitions, or print.
 
-import type { LabOperation } from '../../ui/engine/lab-history.ts';
 import type { LabLine } from '../../ui/engine/lab-lines.ts';
 import type { Cluster } from './cluster.ts';
-import { FIRST_CLIENT, serverName } from './failure.ts';
+import { type Failure, FIRST_CLIENT, indexesNamed, serverName } from './failure.ts';
 import type { Packet } from './network.ts';
 import type { ServerView } from './server.ts';
 
@@ -41,10 +40,14 @@ export class Recorder {
     this.#prints.set(id, all.slice(0, PRINT_LENGTH_MAX));
   }
 
-  /** `verdict` describes the failure, if there is one. */
-  text(verdict: string | null, operations?: readonly LabOperation[]): string {
+  text(failure: Failure | null, describe: (failure: Failure) => string): string {
     this.#observe();
-    const last = verdict === null ? [] : [JSON.stringify({ violation: verdict, operations })];
+    const verdict = failure && {
+      violation: describe(failure),
+      operations: failure.operations,
+      indexes: indexesNamed(failure),
+    };
+    const last = verdict === null ? [] : [JSON.stringify(verdict)];
     return `${[...this.#lines, ...last].join('\n')}\n`;
   }
 

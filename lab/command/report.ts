@@ -103,6 +103,7 @@ function describeLayer(words: Words, { isInService }: Failure, own: Layers['own'
 function operationLines(words: Words, { operations }: Failure): string[] {
   if (operations === undefined) return [];
   const width = Math.max(...operations.map(({ text }) => text.length));
+  const clientWidth = Math.max(3, ...operations.map(({ client }) => client.length));
   const lines = operations.map(
     ({ client, calledAt, returnedAt, text, answeredBy, indexes = [] }) => {
       const times = `${seconds(calledAt)} – ${returnedAt === null ? '?' : seconds(returnedAt)}`;
@@ -111,7 +112,7 @@ function operationLines(words: Words, { operations }: Failure): string[] {
         answeredBy === undefined ? '' : fill(words.answeredBy, { server: answeredBy }),
         indexes.length === 0 ? '' : fill(words.inLog, { indexes: listed.join(' ') }),
       ].filter(note => note !== '');
-      return `    ${times.padEnd(15)} ${client.padEnd(3)} ${text.padEnd(width)}  ${notes.join(', ')}`.trimEnd();
+      return `    ${times.padEnd(15)} ${client.padEnd(clientWidth)} ${text.padEnd(width)}  ${notes.join(', ')}`.trimEnd();
     },
   );
   return [`  ${words.operations}`, ...lines];

@@ -1,7 +1,8 @@
-// The scenarios that parts 3A and 3B share: clients that write as fast as they can, or at random under faults.
+// The scenarios that parts 3A and 3B share: clients that write as fast as they can or at random, retries, and lost entries.
 
 import { LOSSY } from '../cluster/network.ts';
-import type { Client, ServiceLab } from '../cluster/service-lab.ts';
+import { QUIET_MS } from '../cluster/raft-lab.ts';
+import type { Client, Script, ServiceLab } from '../cluster/service-lab.ts';
 import { expectShortLogs, HOSTILE_NETWORK, type ServiceScenario } from './scenario.ts';
 
 export const SNAPSHOT_EVERY = 20;
@@ -10,6 +11,7 @@ export const HOSTILE_DISKS = { ...HOSTILE_NETWORK, syncMs: 5 };
 const WRITE_MS_MAX = 33;
 /** Of all clients together, roughly. */
 const OPERATIONS_PER_SECOND = 35;
+const CLIENTS_AT_ONCE = 10;
 
 type Feature = 'lossy' | 'partitions' | 'crashes' | 'snapshots' | 'shared';
 
@@ -110,4 +112,61 @@ export async function appendUnanswered(
   client.link.losesReplies = false;
   await lab.join([task]);
   await lab.run(() => client.get('list'), client);
+}
+
+/** Cuts the leader off, and lets `replace` fill the log of its successor. The old leader then accepts a request. */
+export async function replaceEntry(
+  lab: ServiceLab,
+  client: Client,
+  script: Script,
+  replace: (successor: number) => Promise<unknown>,
+): Promise<void> {
+  const leader = await lab.leader();
+  lab.isolate(leader);
+  await replace(await lab.leader());
+  const lastIndex = (): number => lab.server(leader).view()!.lastIndex;
+  const before = lastIndex();
+  client.link.near = leader;
+  const task = lab.spawn(script, client);
+  await lab.within(QUIET_MS, () => lastIndex() > before);
+  lab.network.heal();
+  await lab.join([task]);
+  client.link.near = null;
+  await lab.run(other => other.get('list'));
+}
+
+/** Duplicates of an append reach all servers after `count` other clients have written, and after `meanwhile`. */
+export async function manyClients(
+  lab: ServiceLab,
+  count: number,
+  meanwhile?: () => Promise<unknown>,
+): Promise<void> {
+  const client = lab.connect();
+  await lab.run(() => client.get('list'), client);
+  const deliverDuplicates = await appendEverywhere(lab, client, 'a;');
+  await lab.run(other => other.get('list'));
+  for (let first = 0; first < count; first += CLIENTS_AT_ONCE) {
+    const write = (_: unknown, i: number) => lab.spawn(one => one.put('other', `${first + i};`));
+    await lab.join(Array.from({ length: CLIENTS_AT_ONCE }, write));
+  }
+  await meanwhile?.();
+  await lab.run(other => other.get('list'));
+  deliverDuplicates();
+  await lab.sleep(lab.allowed(200));
+  await lab.run(other => other.get('list'));
+}
+
+/** Appends a value, and lets the client retry at all servers. Returns a function that delivers those requests again. */
+export async function appendEverywhere(
+  lab: ServiceLab,
+  client: Client,
+  value: string,
+): Promise<() => void> {
+  client.link.losesReplies = true;
+  const deliverDuplicates = client.link.duplicate();
+  const task = lab.spawn(() => client.append('list', value), client);
+  await lab.sleep(2 * QUIET_MS);
+  client.link.losesReplies = false;
+  await lab.join([task]);
+  return deliverDuplicates;
 }

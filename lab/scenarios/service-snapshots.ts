@@ -8,9 +8,12 @@ import {
   expectCompaction,
   HOSTILE_DISKS,
   load,
+  manyClients,
+  replaceEntry,
   SNAPSHOT_EVERY,
   writeLatency,
 } from './service-load.ts';
+import { unusualStrings } from './service-strings.ts';
 
 const SNAPSHOT_BYTES_MAX = 600;
 /** More than a log may keep. */
@@ -28,6 +31,11 @@ async function passSnapshots(lab: ServiceLab, key: string): Promise<void> {
     for (let n = 0; n < WRITES; n++) await client.append(key, `${n};`);
   }, lab.connect(lab.connected[0]));
   await expectCompaction(lab);
+}
+
+async function restartFromSnapshots(lab: ServiceLab): Promise<void> {
+  await passSnapshots(lab, 'other');
+  await lab.restart(...lab.ids);
 }
 
 /** Makes one of three servers the leader, by leaving it the only connected server with the newest entry. */
@@ -70,10 +78,28 @@ async function catchUpBySnapshot(lab: ServiceLab): Promise<void> {
 
 /** A retry reaches servers that know the first attempt only from their own snapshots. */
 async function retryAfterRestart(lab: ServiceLab): Promise<void> {
-  await appendUnanswered(lab, lab.connect(), 'a;', async () => {
-    await passSnapshots(lab, 'other');
-    await lab.restart(...lab.ids);
-  });
+  await appendUnanswered(lab, lab.connect(), 'a;', () => restartFromSnapshots(lab));
+}
+
+function stringsInSnapshots(lab: ServiceLab): Promise<void> {
+  return unusualStrings(lab, () => restartFromSnapshots(lab));
+}
+
+function clientsInSnapshots(lab: ServiceLab): Promise<void> {
+  return manyClients(lab, 140, () => restartFromSnapshots(lab));
+}
+
+/** A request waits at a deposed leader, which then gets a snapshot. That covers the request's index without holding it. */
+async function snapshotSkipsRequest(lab: ServiceLab): Promise<void> {
+  for (const kind of ['append', 'put', 'get'] as const) {
+    const client = lab.connect();
+    await lab.run(() => client.get('list'), client);
+    const script = () => client[kind]('list', `${kind}.waiting;`);
+    await replaceEntry(lab, client, script, async successor => {
+      await passSnapshots(lab, 'other');
+      await lab.run(other => other.append('list', `${kind}.newest;`), lab.connect(successor));
+    });
+  }
 }
 
 /** A retry reaches a leader that knows the first attempt only from the snapshot of another server. */
@@ -128,6 +154,9 @@ export const SERVICE_SNAPSHOTS: readonly ServiceScenario[] = [
   { part, name: 'catch-up-by-snapshot', run: catchUpBySnapshot, settings, harsh: HOSTILE_DISKS },
   { part, name: 'retry-after-restart', run: retryAfterRestart, settings, harsh },
   { part, name: 'retry-after-catch-up', run: retryAfterCatchUp, settings, harsh },
+  { part, name: 'snapshot-skips-request', run: snapshotSkipsRequest, settings, harsh },
+  { part, name: 'unusual-strings-snapshots', run: stringsInSnapshots, settings, harsh },
+  { part, name: 'many-clients-snapshots', run: clientsInSnapshots, settings, harsh },
   { part, name: 'small-snapshot', run: smallSnapshot, settings, harsh: { ...harsh, servers: 5 } },
   load(1, 'snapshots', 'crashes'),
   load(24, 'snapshots', 'crashes'),

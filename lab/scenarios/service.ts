@@ -1,17 +1,21 @@
 // Part 3A: a linearizable key/value service (§8). The lab checks the result of each get, so a scenario only has to
-// read. Each value is written once and ends with `;`, by which a failure is traced to single writes.
+// read. Each value but '' is written once and ends with `;`, by which a failure is traced to single writes.
 
 import { DISTANT, LOSSY } from '../cluster/network.ts';
 import { QUIET_MS } from '../cluster/raft-lab.ts';
 import type { Client, Script, ServiceLab } from '../cluster/service-lab.ts';
 import { type ServiceScenario, SLOW_DISKS } from './scenario.ts';
 import {
+  appendEverywhere,
   appendUnanswered,
   HOSTILE_DISKS,
   load,
+  manyClients,
+  replaceEntry,
   useSharedKey,
   writeLatency,
 } from './service-load.ts';
+import { unusualStrings } from './service-strings.ts';
 
 /** Each operation on new and on written keys, without faults. */
 async function oneClient(lab: ServiceLab): Promise<void> {
@@ -22,8 +26,7 @@ async function oneClient(lab: ServiceLab): Promise<void> {
       await client.get('a');
     }
     await client.append('b', 'b;');
-    await client.put('c: "d", é', 'e: "f", 键|\n;');
-    for (const key of ['a', 'b', 'c: "d", é', 'c']) await client.get(key);
+    for (const key of ['a', 'b', 'c']) await client.get(key);
   });
 }
 
@@ -98,27 +101,6 @@ async function staleLeader(lab: ServiceLab): Promise<void> {
   await lab.join([reading]);
 }
 
-/** Cuts the leader off, and lets `replace` fill the log of its successor. The old leader then accepts a request. */
-async function replaceEntry(
-  lab: ServiceLab,
-  client: Client,
-  script: Script,
-  replace: (successor: number) => Promise<unknown>,
-): Promise<void> {
-  const leader = await lab.leader();
-  lab.isolate(leader);
-  await replace(await lab.leader());
-  const lastIndex = (): number => lab.server(leader).view()!.lastIndex;
-  const before = lastIndex();
-  client.link.near = leader;
-  const task = lab.spawn(script, client);
-  await lab.within(QUIET_MS, () => lastIndex() > before);
-  lab.network.heal();
-  await lab.join([task]);
-  client.link.near = null;
-  await lab.run(other => other.get('list'));
-}
-
 /** A leader is deposed before its entry commits. The index gets a command with the same requestId, or clientId. */
 async function deposedLeader(lab: ServiceLab): Promise<void> {
   await lab.run(client => client.put('list', 'first;'));
@@ -131,12 +113,7 @@ async function deposedLeader(lab: ServiceLab): Promise<void> {
   // The client retries at all servers, so that the successor gets a duplicate too.
   const client = lab.connect();
   await lab.run(() => client.get('list'), client);
-  client.link.losesReplies = true;
-  const deliverDuplicates = client.link.duplicate();
-  const earlier = lab.spawn(() => client.append('list', 'b;'), client);
-  await lab.sleep(2 * QUIET_MS);
-  client.link.losesReplies = false;
-  await lab.join([earlier]);
+  const deliverDuplicates = await appendEverywhere(lab, client, 'b;');
   await replaceEntry(
     lab,
     client,
@@ -170,16 +147,17 @@ async function minorityWaits(lab: ServiceLab): Promise<void> {
   const waiting = [
     lab.spawn(client => client.append('owner', 'minority;'), lab.connect(leader)),
     lab.spawn(client => client.get('owner'), lab.connect(leader)),
+    lab.spawn(client => client.put('other', 'minority;'), lab.connect(leader)),
   ];
   await lab.sleep(QUIET_MS);
   await lab.run(async client => {
     await client.get('owner');
-    await client.append('owner', 'majority again;');
+    await client.append('owner', 'majority.again;');
   }, lab.connect(majority));
   if (waiting.some(({ isDone }) => isDone)) lab.fail('minorityAnswers');
   lab.network.heal();
   await lab.join(waiting, 4500);
-  await lab.run(client => client.get('owner'));
+  for (const key of ['owner', 'other']) await lab.run(client => client.get(key));
 }
 
 const part = '3A';
@@ -189,12 +167,14 @@ const distant = { servers: 5, network: DISTANT, syncMs: 3 };
 
 export const SERVICE: readonly ServiceScenario[] = [
   { part, name: 'one-client', run: oneClient, settings, harsh },
+  { part, name: 'unusual-strings', run: lab => unusualStrings(lab), settings, harsh },
   { part, name: 'shared-keys', run: sharedKeys, settings, harsh },
   { part, name: 'write-latency', run: writeLatency, settings, harsh: distant },
   { part, name: 'leader-crashes', run: leaderLeaves('crash'), settings, harsh },
   { part, name: 'leader-cut-off', run: leaderLeaves('isolate'), settings, harsh },
   { part, name: 'lost-replies', run: lostReplies, settings, harsh },
   { part, name: 'late-duplicates', run: lateDuplicates, settings, harsh },
+  { part, name: 'many-clients', run: lab => manyClients(lab, 1050), settings, harsh },
   { part, name: 'stale-leader', run: staleLeader, settings, harsh },
   { part, name: 'deposed-leader', run: deposedLeader, settings, harsh },
   {

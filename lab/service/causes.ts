@@ -1,11 +1,15 @@
 // Finds the likely mistake behind a failure of a student's service in the trace of its calls and entries.
 
 import { type Cause, serverName } from '../cluster/failure.ts';
-import { type ClientOperation, type Contradiction, callText } from '../cluster/history.ts';
+import { type ClientOperation, type Contradiction, callText, quoted } from '../cluster/history.ts';
 import type { Attempt, Trace } from './trace.ts';
 
 /** A call that has been pending for this long is not going to be answered. */
 const PENDING_MS = 2500;
+/** Only the scenarios that test the size of the table of duplicates have more clients between two attempts. */
+const CLIENTS_FEW = 100;
+/** The keys and values of all scenarios but those with unusual strings. */
+const PLAIN = /^\w[\w.]*;?$/;
 
 export function causeOfContradiction(trace: Trace, contradiction: Contradiction): Cause {
   const { operations, get, foreign, repeated, missing } = contradiction;
@@ -16,11 +20,21 @@ export function causeOfContradiction(trace: Trace, contradiction: Contradiction)
     changedIds(trace, write) ?? duplicate(trace, write, reader);
   // The result has the value of a put that a later write should have replaced.
   const revived = operations.find(one => one.input.kind === 'put' && one !== missing);
+  // A foreign value is a damaged one of this key, or one of a key that was taken for this one.
+  const writers = trace.attempts
+    .map(({ operation }) => operation)
+    .filter(
+      ({ input }) =>
+        input.kind !== 'get' && (input.key === get.input.key || input.value === foreign),
+    );
+  const suspects = foreign === undefined ? operations : [...operations, ...writers];
   return (
+    unawaited(trace) ??
     (repeated && ofRepetition(repeated)) ??
     first(unfoundedReturn) ??
     changedResult(trace, get) ??
     first(reusedIds) ??
+    unusualString(trace, suspects, reader) ??
     (missing && revived && ofRepetition(revived)) ??
     (foreign === undefined ? retriedGet(trace, get) : null) ??
     (missing && withoutEffect(trace, missing, reader)) ??
@@ -34,6 +48,32 @@ function named(operation: ClientOperation): { client: string; operation: string 
 
 function idsOf({ request }: Attempt): string {
   return `clientId ${request.clientId}, requestId ${request.requestId}`;
+}
+
+/** Comes before all other causes, because the calls of such an operation are taken for those of the next one. */
+export function unawaited({ unawaited: operation }: Trace): Cause | null {
+  return operation === undefined ? null : { kind: 'notAwaited', details: named(operation) };
+}
+
+/** One of the operations has a key or value that needs care. The scenario has no fault but a restart from snapshots. */
+function unusualString(
+  trace: Trace,
+  operations: readonly ClientOperation[],
+  reader?: number,
+): Cause | null {
+  const stringsOf = ({ input }: ClientOperation): string[] =>
+    input.kind === 'get' ? [input.key] : [input.key, input.value];
+  const isUnusual = (text: string): boolean => !PLAIN.test(text) || text in Object.prototype;
+  const operation = operations.find(one => stringsOf(one).some(isUnusual));
+  if (operation === undefined) return null;
+  const text = stringsOf(operation).find(isUnusual)!;
+  const details = { ...named(operation), text: quoted(text) };
+  if (text in Object.prototype) return { kind: 'inheritedKey', details };
+  if (text === '') return { kind: 'emptyString', details };
+  const restore = restored(trace, reader);
+  if (restore !== null)
+    return { kind: 'snapshotEncoding', details: { ...details, ...restore.details } };
+  return { kind: 'commandEncoding', details };
 }
 
 function changedIds(trace: Trace, write: ClientOperation): Cause | null {
@@ -64,6 +104,14 @@ function duplicate(trace: Trace, write: ClientOperation, reader: number | undefi
   if (indexes.length < 2) return null;
   const [first, last] = [indexes[0]!, indexes.at(-1)!];
   const details = { ...named(write), first, last };
+  const others = trace.attempts.filter(
+    ({ operation, entries, sentMs }) =>
+      operation.process !== write.process &&
+      sentMs > write.calledMs &&
+      entries.every(({ index }) => index < last),
+  );
+  const count = new Set(others.map(({ operation }) => operation.process)).size;
+  if (count > CLIENTS_FEW) return { kind: 'clientForgotten', details };
   const between = trace.restores.filter(({ index }) => first <= index && index < last);
   const restore = between.find(({ server }) => server === reader) ?? between[0];
   if (restore !== undefined) {
@@ -84,9 +132,11 @@ function unfoundedReturn(trace: Trace, operation: ClientOperation): Cause | null
   if (operation.returnedMs === null) return null;
   const success = trace.successOf(operation);
   if (success === undefined) return { kind: 'returnedWithoutReply', details: named(operation) };
-  const { entry, lastApplied } = success.answer!;
+  const { entry, lastApplied, restored: snapshot } = success.answer!;
   if (trace.indexesOf(operation).some(index => index <= lastApplied)) return null;
   const details = { ...named(operation), server: serverName(success.server) };
+  if (snapshot !== undefined && (entry?.index ?? 0) <= snapshot)
+    return { kind: 'answeredBySnapshot', details: { ...details, index: snapshot } };
   if (entry !== undefined) {
     const kind = entry.index > lastApplied ? 'answeredEarly' : 'otherCommand';
     return { kind, details: { ...details, index: entry.index } };
@@ -139,6 +189,19 @@ function restored(trace: Trace, reader: number | undefined, from = 0): Cause | n
 
 /** For an operation that does not return although Raft has a leader. */
 export function causeOfWaiting(
+  trace: Trace,
+  operation: ClientOperation,
+  leader: number,
+  nowMs: number,
+): Cause {
+  return (
+    unawaited(trace) ??
+    unusualString(trace, [operation]) ??
+    causeInCalls(trace, operation, leader, nowMs)
+  );
+}
+
+function causeInCalls(
   trace: Trace,
   operation: ClientOperation,
   leader: number,

@@ -48,13 +48,23 @@ export class ServiceClient {
         const client = (this.#client ??= this.#construct());
         if (input.kind !== 'get') {
           await client[input.kind](input.key, input.value);
+          this.#noteReturn(operation);
           return resolve(null);
         }
         const value = await client.get(input.key);
         if (typeof value !== 'string') throw new BadValue('get()', value, 'string');
+        this.#noteReturn(operation);
         resolve(value);
       });
     });
+  }
+
+  #noteReturn(operation: ClientOperation): void {
+    const { trace, student } = this.#parts;
+    if (student.world.nowMs > operation.calledMs) return;
+    const attempts = trace.attemptsOf(operation);
+    if (attempts.length > 0 && attempts.every(({ answer }) => answer === undefined))
+      trace.unawaited ??= operation;
   }
 
   #construct(): KvClient {

@@ -11,7 +11,7 @@ import type { StudentServer } from '../student/server.ts';
 import type { Student } from '../student/student.ts';
 import type { StudentModule } from '../student/student-module.ts';
 import type { ServiceParts } from './actor.ts';
-import { causeOfContradiction, causeOfWaiting } from './causes.ts';
+import { causeOfContradiction, causeOfWaiting, unawaited } from './causes.ts';
 import { ServiceClient } from './service-client.ts';
 import { ServiceServer } from './service-server.ts';
 import { Trace } from './trace.ts';
@@ -80,9 +80,9 @@ export class StudentServiceLab extends ServiceLab<StudentServer> {
   protected override explain(failure: Failure): Failure {
     if (failure.kind === 'tooSlow') return this.#slow(failure);
     if (failure.kind === 'logNotCompacted') return this.#longLog(failure);
-    return OF_SERVICE.has(failure.kind)
-      ? { ...failure, isInService: true }
-      : super.explain(failure);
+    if (!OF_SERVICE.has(failure.kind)) return super.explain(failure);
+    const cause = failure.kind === 'minorityAnswers' ? unawaited(this.#trace) : null;
+    return { ...failure, ...(cause && { cause }), isInService: true };
   }
 
   #slow(failure: Failure): Failure {

@@ -34,6 +34,7 @@ export class ServiceServer implements Service {
   #server: KvServer | null = null;
   #handling: Handling | null = null;
   #started = 0;
+  #restored = 0;
   #burst = { atMs: -1, starts: 0 };
 
   constructor(id: number, raft: Incarnation, parts: ServiceParts) {
@@ -64,7 +65,10 @@ export class ServiceServer implements Service {
     this.#actor.after(0, { kind: 'apply', content: JSON.stringify(message) }, () => {
       const startedMs = this.#startedMs.get(index);
       if (startedMs !== undefined) trace.raftMs.push(student.world.nowMs - startedMs);
-      if (message.kind === 'snapshot') trace.restores.push({ server: this.#id, index });
+      if (message.kind === 'snapshot') {
+        trace.restores.push({ server: this.#id, index });
+        this.#restored = index;
+      }
       this.lastApplied = index;
       return this.#server!.apply(message);
     });
@@ -79,6 +83,7 @@ export class ServiceServer implements Service {
     const handling: Handling = { activity, attempt };
     this.#handling = handling;
     const startedBefore = this.#started;
+    const restoredBefore = this.#restored;
     this.#open.add(respond);
     this.#actor.run(activity, async () => {
       const reply = await server.handle(JSON.parse(content));
@@ -89,6 +94,7 @@ export class ServiceServer implements Service {
         entry: handling.entry,
         hasStarted: this.#started > startedBefore,
         lastApplied: this.lastApplied,
+        restored: this.#restored > restoredBefore ? this.#restored : undefined,
       });
     });
   }

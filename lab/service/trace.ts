@@ -17,6 +17,8 @@ export interface Answer {
   /** Whether the server has started any entry since the request arrived. */
   readonly hasStarted: boolean;
   readonly lastApplied: number;
+  /** The index of the last snapshot that the server has restored while the request waited. */
+  readonly restored: number | undefined;
 }
 
 /** One `host.call()` of a client. */
@@ -45,6 +47,8 @@ export class Trace {
   readonly deferred: StartedEntry[] = [];
   /** The times from `start()` to `apply()` on the same server. */
   readonly raftMs: number[] = [];
+  /** The first operation that has returned at once, while its call was on the way. */
+  unawaited: ClientOperation | undefined;
   readonly #applied: AppliedLog;
 
   constructor(applied: AppliedLog) {

@@ -152,7 +152,7 @@ export const EN: Words = {
     operationStuck:
       '{operation} of {server} has not returned within {ms} ms, although the client reaches a majority.',
     clientStorm:
-      '{server} made more than {limit} calls for {operation} within one second. An election takes time, so pause for 20 ms or more after you have tried all servers.',
+      '{server} made more than {limit} calls for {operation} within one second. An election takes time, so pause for 20 ms or more after you have tried all servers. Check that you await the pause, and each host.call().',
     snapshotAhead:
       '{server} called host.snapshot() with index {index}, but has applied only index {last}. Pass the index of the last message that apply() has executed.',
     snapshotNotDue: '{server} called host.snapshot(), although host.snapshotEvery is Infinity.',
@@ -187,6 +187,20 @@ export const EN: Words = {
       'The request is in the log at indexes {first} and {last}, and {server} restored a snapshot of index {index} between them. Put the table of duplicates into the snapshot, and restore it with the same types of keys.',
     stateNotRestored:
       '{server} answered the get after it had restored a snapshot of index {index}. A snapshot must hold the whole state after exactly that entry, and apply() must restore it, also on a running server. JSON.stringify() writes a Map as {}.',
+    clientForgotten:
+      'The request is in the log at indexes {first} and {last}, and more than 100 other clients wrote between them. A duplicate can arrive at any time, so never drop a row from the table of duplicates, in memory or in a snapshot.',
+    answeredBySnapshot:
+      '{server} answered {operation} with ok after it had restored a snapshot of index {index}, which does not hold that request. Another leader may have replaced any entry that a snapshot covers. Answer the waiting requests with ok: false, or let them time out.',
+    inheritedKey:
+      'Every plain object already has a property {text}. Keep the values in a Map, and write it into a snapshot as [...map].',
+    emptyString:
+      "{operation} has an empty string, which is a key or value like any other. Look for a test such as `if (value)` or `||` that takes '' for missing, and check that commands and snapshots keep it.",
+    commandEncoding:
+      '{operation} has the string {text}, which probably does not survive the encoding of your commands. Keys and values may contain any character, also your separator. Use JSON.stringify() and JSON.parse(), and keep the strings unchanged.',
+    snapshotEncoding:
+      '{server} restored a snapshot of index {index}, and {text} probably does not survive its encoding. Keys and values may contain any character, also your separator. Use JSON.stringify() and JSON.parse() for the whole state.',
+    notAwaited:
+      '{operation} of {client} returned at once, while its request was still on the way. An await is probably missing: get(), put() and append() must await or return the promise of your retry loop, and the loop must await host.call().',
     returnedWithoutReply:
       '{operation} of {client} returned, although no reply had ok: true. Retry after null and after ok: false, without a limit.',
     resultChanged: '{operation} of {client} returned another value than the reply had.',
@@ -207,7 +221,7 @@ export const EN: Words = {
     clientIdle:
       '{client} made {calls} call(s) for this operation, and then stopped. Retry until a reply has ok: true, and then return.',
     successIgnored:
-      '{client} got a reply with ok: true, and keeps calling. Return on that reply, also if its value is empty.',
+      '{client} got a reply with ok: true, and keeps calling. Check that you await host.call(), and return on that reply, also if its value is empty.',
     leaderNotCalled:
       '{client} keeps calling {servers}, but the leader is {leader}. Go on to the next server after null, after ok: false and after a timeout.',
     leaderRefuses:

@@ -133,7 +133,7 @@ export const ZH: Words = {
     historyUndecided: '键 {key} 上的操作可能的顺序太多，无法检查。',
     operationStuck: '{server} 能联系到多数服务器，但它的 {operation} 在 {ms} 毫秒内没有返回。',
     clientStorm:
-      '{server} 在一秒内为 {operation} 发起了超过 {limit} 次调用。选举需要时间，所以试过所有服务器之后，请暂停至少 20 毫秒。',
+      '{server} 在一秒内为 {operation} 发起了超过 {limit} 次调用。选举需要时间，所以试过所有服务器之后，请暂停至少 20 毫秒。请确认暂停和每次 host.call() 之前都有 await。',
     snapshotAhead:
       '{server} 以索引 {index} 调用了 host.snapshot()，但它只应用到索引 {last}。请传入 apply() 最后执行的那条消息的索引。',
     snapshotNotDue: 'host.snapshotEvery 是 Infinity，{server} 却调用了 host.snapshot()。',
@@ -165,6 +165,20 @@ export const ZH: Words = {
       '该请求出现在日志的索引 {first} 和 {last} 处，而 {server} 在两者之间恢复了索引 {index} 的快照。请把去重表放进快照，恢复时键的类型要保持不变。',
     stateNotRestored:
       '{server} 是在恢复了索引 {index} 的快照之后答复这次 get 的。快照必须包含恰好执行完该条目时的全部状态，apply() 必须恢复它，运行中的服务器也一样。JSON.stringify() 会把 Map 写成 {}。',
+    clientForgotten:
+      '该请求位于日志索引 {first} 和 {last}，其间有 100 多个其他客户端写入。重复的请求随时可能到达，所以无论在内存中还是在快照中，都不要删除去重表的任何一行。',
+    answeredBySnapshot:
+      '{server} 恢复了索引为 {index} 的快照后，对 {operation} 答复了 ok，但该快照并不包含这个请求。快照覆盖的任何条目都可能已被另一个领导者替换。请对等待中的请求答复 ok: false，或让它们超时。',
+    inheritedKey:
+      '每个普通对象本来就有属性 {text}。请用 Map 保存各个值，并以 [...map] 的形式写入快照。',
+    emptyString:
+      "{operation} 含有空字符串，它和其他键或值没有区别。请查找 `if (value)` 或 `||` 这类把 '' 当作缺失的判断，并确认命令和快照都保留了它。",
+    commandEncoding:
+      '{operation} 含有字符串 {text}，它很可能在命令的编码中被破坏了。键和值可以包含任何字符，包括你的分隔符。请使用 JSON.stringify() 和 JSON.parse()，并保持字符串不变。',
+    snapshotEncoding:
+      '{server} 恢复了索引为 {index} 的快照，而 {text} 很可能在快照的编码中被破坏了。键和值可以包含任何字符，包括你的分隔符。请对整个状态使用 JSON.stringify() 和 JSON.parse()。',
+    notAwaited:
+      '{client} 的 {operation} 立即返回了，而它的请求还在途中。很可能漏了 await：get()、put() 和 append() 必须 await 或返回重试循环的 promise，循环也必须 await host.call()。',
     returnedWithoutReply:
       '没有任何回复带有 ok: true，{client} 的 {operation} 却返回了。得到 null 或 ok: false 之后都要重试，次数不限。',
     resultChanged: '{client} 的 {operation} 返回的值与回复中的值不同。',
@@ -185,7 +199,7 @@ export const ZH: Words = {
     clientIdle:
       '{client} 为这个操作发起 {calls} 次调用后就停下了。请重试到某个回复带有 ok: true，然后返回。',
     successIgnored:
-      '{client} 已经得到带有 ok: true 的回复，却还在继续调用。得到这样的回复就要返回，即使它的值为空。',
+      '{client} 已经得到带有 ok: true 的回复，却还在继续调用。得到这样的回复就要返回，即使它的值为空。请确认 host.call() 之前有 await。',
     leaderNotCalled:
       '{client} 一直在调用 {servers}，但领导者是 {leader}。得到 null、ok: false 或超时之后，请换下一台服务器。',
     leaderRefuses:

@@ -137,4 +137,12 @@ export interface Frame {
   /** Links that lose everything, `1>2`. */
   readonly cuts: readonly string[];
   readonly requests: readonly RequestView[];
+  readonly named?: NamedEntries;
+}
+
+/** The entries that the verdict on a recording names. They may be older than the cells of a `ServerView`. */
+export interface NamedEntries {
+  readonly indexes: readonly number[];
+  /** For each server, its cell at each of the indexes. */
+  readonly cells: readonly (readonly (Cell | undefined)[])[];
 }

@@ -9,6 +9,8 @@ import type { LineReader, Seen } from './seen.ts';
 /** The file that the page loads if its address has the query `?lab`. */
 export const LAB_RECORDING = 'lab-recording.jsonl';
 
+const INDEXES_MAX = 12;
+
 /** Servers are counted from 0. An omitted field keeps its value. */
 export interface LabLine {
   /** The version of the format. It is the first field. */
@@ -45,14 +47,17 @@ export function isLabLine(line: string): boolean {
 export class LabLines implements LineReader {
   verdict: string | null = null;
   operations: readonly LabOperation[] = [];
+  /** The log indexes that the verdict names. */
+  indexes: readonly number[] = [];
 
   read(text: string, line: number): Seen | null {
     if (text === '') return null;
     try {
       if (isLabLine(text)) return seenOf(JSON.parse(text), line);
-      const { violation, operations = [] } = JSON.parse(text);
+      const { violation, operations = [], indexes = [] } = JSON.parse(text);
       this.verdict = violation.toString();
       this.operations = readOperations(operations);
+      this.indexes = indexes.filter(Number.isSafeInteger).slice(0, INDEXES_MAX);
       return null;
     } catch {
       throw new Problem('badTrace', String(line));

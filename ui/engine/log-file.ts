@@ -65,7 +65,8 @@ export class LogFile {
   end(isWhole: boolean): ReadLog {
     const hasRoom = isWhole && this.#read(this.#rest);
     if (this.#seen.length === 0) throw new Problem('emptyLog');
-    const recording = new Recording(this.#seen, this.#reader?.verdict);
+    const lab = this.#reader instanceof LabLines ? this.#reader : null;
+    const recording = new Recording(this.#seen, this.#reader?.verdict, lab?.indexes);
     const gaps = this.#reader?.gaps ?? {
       unread: null,
       unclear: null,
@@ -75,7 +76,7 @@ export class LogFile {
     };
     const readTo = hasRoom ? null : this.#lines;
     const examples = this.#reader?.examples ?? [];
-    const operations = this.#reader instanceof LabLines ? this.#reader.operations : [];
+    const operations = lab?.operations ?? [];
     return { recording, finding: { ...recording.finding, ...gaps, readTo, examples, operations } };
   }
 

@@ -5,7 +5,17 @@ import type { TraceState } from '../../src/core/raft/trace.ts';
 import { RaftProperties } from '../../src/verify/check/raft-spec/properties.ts';
 import { Causes, type Misstep } from './causes.ts';
 import { Coverage, isLogInDoubt, type Uncovered } from './coverage.ts';
-import type { Broken, Cell, Flight, Frame, ServerView, Size, Spell, Step } from './frame.ts';
+import type {
+  Broken,
+  Cell,
+  Flight,
+  Frame,
+  NamedEntries,
+  ServerView,
+  Size,
+  Spell,
+  Step,
+} from './frame.ts';
 import type { Shown } from './player.ts';
 import { USUAL } from './run.ts';
 import type { Received, Seen } from './seen.ts';
@@ -49,11 +59,20 @@ export class Recording {
   #shiftMs = 0;
   readonly #coverage = new Coverage();
   readonly #causes: Causes;
+  readonly #indexes: readonly number[];
   readonly finding: Finding;
   #n = 0;
 
-  /** `verdict`: what somebody who knew more than the log tells has found broken after its last step. */
-  constructor(seen: readonly Seen[], verdict: string | null = null) {
+  /**
+   * `verdict`: what somebody who knew more than the log tells has found broken after its last step.
+   * `indexes`: the log indexes that the verdict names.
+   */
+  constructor(
+    seen: readonly Seen[],
+    verdict: string | null = null,
+    indexes: readonly number[] = [],
+  ) {
+    this.#indexes = indexes;
     const names = seen.flatMap(({ server, others }) => [server, ...(others?.keys() ?? [])]);
     this.#names = [...new Set(names)].sort(byNumber);
     this.#causes = new Causes(this.#names);
@@ -135,7 +154,13 @@ export class Recording {
       cuts: this.#cuts[this.#n]!,
       requests: [],
       spells: past.slice(-SPELLS_SHOWN),
+      ...(this.#n === this.#steps.length && this.#indexes.length > 0 && { named: this.#named() }),
     };
+  }
+
+  #named(): NamedEntries {
+    const indexes = this.#indexes;
+    return { indexes, cells: this.#logs.map(log => indexes.map(index => log.cells[index - 1])) };
   }
 
   #judge(): RaftProperties {

@@ -28,12 +28,13 @@ export function History() {
             key={operation.span[0]}
             class={operation.isWrong ? 'wrong' : operation.returnedAt === null ? 'pending' : ''}
             style={{
-              gridRow: clients.indexOf(operation.client) + 1,
-              gridColumn: columnsOf(operation),
+              '--lane': clients.indexOf(operation.client) + 1,
+              '--span': columnsOf(operation),
             }}
           >
             <code>{operation.text}</code>
             <small>
+              <b>{operation.client} </b>
               {Math.round(operation.calledAt)} –{' '}
               {operation.returnedAt === null ? '?' : Math.round(operation.returnedAt)} ms
             </small>

@@ -1,9 +1,11 @@
 // The logs as the paper prints them: a row for each server, a column for each index.
 
-import type { Cell, Frame, PeerView, ServerView } from '../engine/frame.ts';
+import type { Cell, Frame, NamedEntries, PeerView, ServerView } from '../engine/frame.ts';
 import { chosenServer, nameOf, shown, words } from './store.ts';
 
 const COLUMNS_MAX = 12;
+/** With longer commands, only a few columns are visible without scrolling. */
+const SHORT_TEXT_MAX = 10;
 const CELL_STATES = ['committed', 'uncommitted', 'notDurable', 'conflict', 'applied'] as const;
 type CellState = (typeof CELL_STATES)[number];
 
@@ -11,9 +13,10 @@ export function Logs() {
   const { frame } = shown.value!;
   const { ui } = words.value;
   const leader = newestLeader(frame);
-  const indexes = columnsOf(frame);
+  const named = namedInstead(frame);
+  const indexes = named?.indexes ?? columnsOf(frame);
   return (
-    <section class="logs" aria-label={ui.logs}>
+    <section class={named ? 'logs named' : 'logs'} aria-label={ui.logs}>
       <div class="scroll" tabIndex={0} role="group" aria-label={ui.logs}>
         <table style={{ '--columns': indexes.length }}>
           <thead>
@@ -29,11 +32,12 @@ export function Logs() {
           </thead>
           <tbody>
             {frame.servers.map(server => (
-              <Row key={server.id} server={server} leader={leader} indexes={indexes} />
+              <Row key={server.id} {...{ server, leader, indexes, named }} />
             ))}
           </tbody>
         </table>
       </div>
+      {named && <p class="legend">{ui.namedEntries}</p>}
       <Legend />
     </section>
   );
@@ -52,20 +56,31 @@ function columnsOf({ servers }: Frame): number[] {
   return Array.from({ length: end - first + 1 }, (_, i) => first + i);
 }
 
+/** The entries that a verdict names replace the newest ones, unless they are easy to see among those. */
+function namedInstead(frame: Frame): NamedEntries | undefined {
+  const { named, servers } = frame;
+  const isOld = named !== undefined && named.indexes[0]! < columnsOf(frame)[0]!;
+  const isWide = servers.some(({ cells }) =>
+    cells.some(({ text }) => text.length > SHORT_TEXT_MAX),
+  );
+  return isOld || isWide ? named : undefined;
+}
+
 interface RowParts {
+  readonly named: NamedEntries | undefined;
   readonly server: ServerView;
   readonly leader: ServerView | undefined;
   readonly indexes: readonly number[];
 }
 
-function Row({ server, leader, indexes }: RowParts) {
+function Row({ server, leader, indexes, named }: RowParts) {
   const peer = leader?.peers.find(({ id }) => id === server.id);
   const { id, up, base } = server;
   return (
     <tr class={`${up ? '' : 'down'} ${chosenServer.value === id ? 'chosen' : ''}`}>
       <th scope="row">{nameOf(id)}</th>
-      {indexes.map(index => {
-        const cell = server.cells[index - base.index - 1];
+      {indexes.map((index, column) => {
+        const cell = named ? named.cells[id - 1]![column] : server.cells[index - base.index - 1];
         const isOther = cell !== undefined && differs(cell, leader);
         return <Entry key={index} {...{ server, index, cell, peer, isOther }} />;
       })}

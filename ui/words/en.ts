@@ -190,6 +190,7 @@ export const EN: Words = {
     timingHelp:
       'A round trip must be much shorter than the election timeout (§5.6). With a delay of 200 ms, votes come too late and nobody leads. A timeout of 1000 ms repairs that.',
     breakIt: 'Break it:',
+    namedEntries: 'These are the entries of the failure. Step back to see the newest ones.',
     history:
       'Each operation takes effect between its call and its return. No such order gives the red result. … stands for other writes.',
     labFailed: 'The lab failed this run:',

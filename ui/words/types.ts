@@ -177,6 +177,7 @@ export type UiWord =
   | 'breakIt'
   | 'labFailed'
   | 'history'
+  | 'namedEntries'
   | 'preVote'
   | 'checkQuorum'
   | 'skip'

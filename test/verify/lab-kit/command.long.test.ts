@@ -11,7 +11,7 @@ import { browserPath, launchBrowser } from '../../support/browser.ts';
 import { endWithThisProcess } from '../../support/process-children.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { NO_FLUSH } from './guide-rules.ts';
-import { LOCAL_READ, SERVICE } from './service-bugs.ts';
+import { LOCAL_READ, NO_TABLE_IN_SNAPSHOT, SERVICE } from './service-bugs.ts';
 import {
   CLASSIC_BUGS,
   type Edit,
@@ -234,5 +234,36 @@ describe('npm run lab', { timeout: TEST_MS }, () => {
       expect(get.x).toBeGreaterThan(put.x + put.width);
       expect(get.y).toBeGreaterThan(put.y + put.height);
     }),
+  );
+
+  test.skipIf(browser === null)(
+    '--open shows the entries of the message, and fits the window',
+    () =>
+      opened(
+        [writeService(NO_TABLE_IN_SNAPSHOT.edits), NO_TABLE_IN_SNAPSHOT.scenario],
+        async page => {
+          const message = (await page.textContent('form.tool .broken'))!;
+          const [, first, last, snapshot] = /indexes (\d+) and (\d+).* index (\d+)/.exec(message)!;
+          expect(await page.locator('.logs thead th').allTextContents()).toEqual([
+            first,
+            snapshot,
+            last,
+          ]);
+          expect(await page.textContent('.entry')).toContain('append("list", "a;")');
+          const overflowOf = (name: string) =>
+            page.locator(name).evaluate(one => one.scrollWidth - one.clientWidth);
+          for (const width of [1280, 375]) {
+            await page.setViewportSize({ width, height: 800 });
+            expect(
+              await Promise.all(['html', '.scroll', '.history > div'].map(overflowOf)),
+            ).toEqual([0, 0, 0]);
+            for (const text of await page.locator('.history code').all())
+              expect((await text.boundingBox())!.height, 'one line').toBeLessThan(20);
+          }
+          await page.getByRole('button', { name: '← Back' }).click();
+          await page.waitForSelector('.logs:not(.named)');
+          expect(await overflowOf('html')).toBe(0);
+        },
+      ),
   );
 });

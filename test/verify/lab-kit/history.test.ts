@@ -59,3 +59,12 @@ test('twelve concurrent appends are decided, although they have 479 million orde
   const values = ids.map(id => `${id};`).reverse();
   expect(contradictionIn(...events, `0 ok ${values.join('')}`)).toBeNull();
 });
+
+test('a get that has read a put of the empty string is not blamed for a later result', () => {
+  const emptied = ['0 put a;', '0 ok', '0 put', '0 ok', '1 get', '1 ok'];
+  expect(contradictionIn(...emptied, ...appended('b;'), '1 get', '1 ok')).toEqual([
+    'put("k", "")',
+    'append("k", "b;")',
+    'get("k") → ""',
+  ]);
+});

@@ -35,6 +35,9 @@ const RECORD = 'this.#executed.set(clientId, requestId);';
 const IS_DUE = 'message.index - this.#snapshotIndex >= this.#host.snapshotEvery';
 const RESTORE = 'const { values, executed } = JSON.parse(data);';
 const CALL = 'const reply = await this.#host.call(this.#leader, request);';
+const PUT = "if (kind === 'put') this.#values.set(key, value);";
+const RESTORED = 'this.#executed = new Map(executed);';
+const SAVE_VALUES = 'values: [...this.#values]';
 const NEXT_SERVER = 'this.#leader = (this.#leader + 1) % servers.length;';
 
 export const LOCAL_READ = bug(
@@ -52,6 +55,22 @@ export const NEW_ID = bug(
   'writeRepeated idsChanged',
   'lost-replies',
   [CALL, `request.requestId = ++this.#requestId; ${CALL}`],
+);
+
+/** Answers the requests whose indexes a snapshot covers. `own` is the waiting request. */
+function answerCovered(ok: string): Edit {
+  const reply = `{ ok: ${ok}, value: this.#read(own) }`;
+  return [
+    RESTORED,
+    `${RESTORED} for (const { index: at, request: own, answer } of this.#waiters) if (at <= index) answer(${reply});`,
+  ];
+}
+
+export const NO_TABLE_IN_SNAPSHOT = bug(
+  'the snapshot lacks the table of duplicates',
+  'writeRepeated tableNotRestored',
+  'retry-after-restart',
+  ['executed: [...this.#executed]', 'executed: []'],
 );
 
 export const SERVICE_BUGS: readonly ServiceBug[] = [
@@ -124,7 +143,38 @@ export const SERVICE_BUGS: readonly ServiceBug[] = [
     EXECUTE,
     `if (this.#host.status().isLeader) ${EXECUTE}`,
   ]),
+  // Unusual strings.
+  bug('a put of the empty string is ignored', 'notLinearizable emptyString', 'unusual-strings', [
+    PUT,
+    `if (value) ${PUT}`,
+  ]),
+  bug('the empty key is refused', 'operationStuck emptyString', 'unusual-strings', [
+    START,
+    `if (!request.key) return { ok: false }; ${START}`,
+  ]),
+  bug('the values are in a plain object', 'valueNotWritten inheritedKey', 'unusual-strings', [
+    "(this.#values.get(key) ?? '') + value",
+    "(Object.fromEntries(this.#values)[key] ?? '') + value",
+  ]),
+  bug(
+    'a command is joined with |',
+    'valueNotWritten commandEncoding',
+    'unusual-strings',
+    ['JSON.stringify(request)', "Object.values(request).join('|')"],
+    [
+      'JSON.parse(message.command)',
+      "(([c, r, kind, key, value]) => ({ clientId: +c, requestId: +r, kind, key, value }))(message.command.split('|'))",
+    ],
+  ),
+  bug('keys are trimmed', 'valueNotWritten commandEncoding', 'unusual-strings', [
+    START,
+    `request.key = request.key.trim(); ${START}`,
+  ]),
   // Duplicates.
+  bug('the table keeps 1,024 clients', 'writeRepeated clientForgotten', 'many-clients', [
+    RECORD,
+    `${RECORD} if (this.#executed.size > 1024) this.#executed.delete(this.#executed.keys().next().value);`,
+  ]),
   NEW_ID,
   bug('there is no table of duplicates', 'writeRepeated duplicateExecuted', 'lost-replies', [
     RECORD,
@@ -159,6 +209,14 @@ export const SERVICE_BUGS: readonly ServiceBug[] = [
     `if (${WAS_EXECUTED}) return { ok: true, value: '' }; ${START}`,
   ]),
   // The client.
+  bug('put() lacks an await', 'minorityAnswers notAwaited', 'minority-waits', [
+    "await this.#send('put'",
+    "this.#send('put'",
+  ]),
+  bug('append() lacks an await', 'writeMissing notAwaited', 'leader-crashes', [
+    "await this.#send('append'",
+    "this.#send('append'",
+  ]),
   bug('all clients have one id', 'writeMissing idsReused', 'shared-keys', [
     'clientId: id,',
     'clientId: 0,',
@@ -187,7 +245,7 @@ export const SERVICE_BUGS: readonly ServiceBug[] = [
     'if (reply?.ok)',
     'if (reply?.value)',
   ]),
-  bug('the client trims the result', 'valueNotWritten resultChanged', 'one-client', [
+  bug('the client trims the result', 'valueNotWritten resultChanged', 'unusual-strings', [
     'return reply.value!;',
     "return reply.value.replace('\\n', '');",
   ]),
@@ -196,11 +254,38 @@ export const SERVICE_BUGS: readonly ServiceBug[] = [
     'if (false)',
   ]),
   // Snapshots and memory.
+  NO_TABLE_IN_SNAPSHOT,
   bug(
-    'the snapshot lacks the table of duplicates',
-    'writeRepeated tableNotRestored',
-    'retry-after-restart',
-    ['executed: [...this.#executed]', 'executed: []'],
+    'a snapshot acknowledges the requests that it covers',
+    'writeMissing answeredBySnapshot',
+    'snapshot-skips-request',
+    answerCovered('true'),
+  ),
+  bug(
+    'a snapshot answers the gets that it covers',
+    'writeMissing answeredBySnapshot',
+    'snapshot-skips-request',
+    answerCovered("own.kind === 'get'"),
+  ),
+  bug(
+    'the snapshot has only the last 100 clients',
+    'writeRepeated clientForgotten',
+    'many-clients-snapshots',
+    ['[...this.#executed]', '[...this.#executed].slice(-100)'],
+  ),
+  bug(
+    'the snapshot separates a key from its value by =',
+    'valueNotWritten snapshotEncoding',
+    'unusual-strings-snapshots',
+    [SAVE_VALUES, `${SAVE_VALUES}.map(pair => pair.join('='))`],
+    ['new Map(values)', "new Map(values.map(pair => pair.split('=')))"],
+  ),
+  bug(
+    'the snapshot is copied into a plain object',
+    'writeMissing inheritedKey',
+    'unusual-strings-snapshots',
+    [SAVE_VALUES, 'values: Object.assign({}, Object.fromEntries(this.#values))'],
+    ['new Map(values)', 'new Map(Object.entries(values))'],
   ),
   bug(
     'the restored table has strings as keys',
@@ -267,6 +352,10 @@ export const SERVICE_BUGS: readonly ServiceBug[] = [
 
 /** Other ways to write a correct service, at the limits that the guide states. */
 export const CORRECT_SERVICES: Readonly<Record<string, readonly Edit[]>> = {
+  'AbortSignal.timeout(), and answers from a restored table of duplicates': [
+    [TIMEOUT, 'AbortSignal.timeout(TIMEOUT_MS).onabort = () => answer({ ok: false });'],
+    answerCovered('own.requestId <= this.#executed.get(own.clientId)'),
+  ],
   'the longest timeout and the shortest pause': [
     ['TIMEOUT_MS = 500', 'TIMEOUT_MS = 2000'],
     ['PAUSE_MS = 50', 'PAUSE_MS = 20'],

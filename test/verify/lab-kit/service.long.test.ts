@@ -32,7 +32,13 @@ describe('part 3 passes', () => {
   });
 
   test.each(Object.entries(CORRECT_SERVICES))('a service with %s', async (_, edits) => {
-    const few = ['leader-cut-off', 'deposed-leader', 'minority-waits', 'small-snapshot'];
+    const few = [
+      'leader-cut-off',
+      'deposed-leader',
+      'minority-waits',
+      'snapshot-skips-request',
+      'small-snapshot',
+    ];
     const result = await serviceResult({
       edits,
       names: sampledInCi(ALL, one => few.includes(one)),

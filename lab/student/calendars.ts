@@ -1,5 +1,7 @@
 // The globals that tell the date, on a virtual clock.
 
+/// <reference lib="esnext.temporal" />
+
 /** `now` returns milliseconds since 1970. */
 export function virtualCalendars(now: () => number): object {
   const date = new Proxy(Date, {

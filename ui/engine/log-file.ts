@@ -7,6 +7,7 @@ import { isLabLine, LabLines } from './lab-lines.ts';
 import type { Correction } from './lines/corrections.ts';
 import type { Example } from './lines/kinds.ts';
 import { plain } from './lines/parts.ts';
+import { WrappedLines } from './lines/wrapped.ts';
 import { Problem } from './problem.ts';
 import { type Finding, Recording, STEPS_MAX } from './recording.ts';
 import type { Gaps, LineReader, Seen } from './seen.ts';
@@ -41,6 +42,7 @@ export class LogFile {
   readonly #corrections: readonly Correction[];
   readonly #stepsMax: number;
   readonly #seen: Seen[] = [];
+  readonly #wrapped = new WrappedLines();
   #reader: LineReader | null = null;
   /** The beginning of a line whose end has not come. */
   #rest = '';
@@ -64,6 +66,7 @@ export class LogFile {
   /** `isWhole`: nothing of it was left out. */
   end(isWhole: boolean): ReadLog {
     const hasRoom = isWhole && this.#read(this.#rest);
+    this.#readAll(this.#wrapped.flush());
     if (this.#seen.length === 0) throw new Problem('emptyLog');
     const lab = this.#reader instanceof LabLines ? this.#reader : null;
     const recording = new Recording(this.#seen, this.#reader?.verdict, lab?.indexes);
@@ -81,13 +84,21 @@ export class LogFile {
   }
 
   #read(text: string): boolean {
-    if (this.#lines === LINES_MAX || this.#seen.length === this.#stepsMax) return false;
+    if (this.#lines === LINES_MAX || this.#seen.length >= this.#stepsMax) return false;
     this.#lines += 1;
     const line = plain(text);
     this.#reader ??= this.#readerFor(line);
-    const seen = this.#reader.read(line, this.#lines);
-    if (seen !== null) this.#add(seen);
+    const next = { line: this.#lines, text: line };
+    // A person's own pattern is written for single lines.
+    this.#readAll(this.#pattern === null ? this.#wrapped.take(next) : [next]);
     return true;
+  }
+
+  #readAll(lines: readonly Example[]): void {
+    for (const { line, text } of lines) {
+      const seen = this.#reader!.read(text, line);
+      if (seen !== null) this.#add(seen);
+    }
   }
 
   #readerFor(firstLine: string): LineReader {

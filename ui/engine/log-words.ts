@@ -1,4 +1,4 @@
-// The entries of a printed log: `1:x=1`, a term alone, or structs as Go's `%+v` prints them.
+// The entries of a printed log: `1:x=1`, a term alone, or structs as Go's `%+v` and Node's `console.log()` print them.
 
 import type { Cell } from './frame.ts';
 
@@ -22,11 +22,18 @@ export function cellOf(index: number, word: string): Cell | null {
 }
 
 const FIELD = /\b(\w+):(.*?)(?=(?<!\s)\s+\w+:|\}$)/gs;
+/** Node puts a space behind the brace and each colon, and quotes strings. */
+const NODE_FIELD =
+  /\b(\w+): ('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[^`]*`|\{[^{}]*\}|\[[^[\]]*\]|[^\s,]+)/g;
 
 /** The command is what is neither term nor index. */
 function structOf(word: string): readonly (string | undefined)[] | null {
   if (!word.startsWith('{')) return null;
-  const fields = [...word.matchAll(FIELD)].map(([, name = '', value]) => [name, value] as const);
+  const isOfNode = word.startsWith('{ ');
+  const fields = [...word.matchAll(isOfNode ? NODE_FIELD : FIELD)].map(
+    ([, name = '', value = '']) =>
+      [name, isOfNode ? value.replace(/^'(.*)'$/s, '$1') : value] as const,
+  );
   const term = fields.find(([name]) => /term$/i.test(name))?.[1];
   const command = fields.find(([name]) => !/(term|index)$/i.test(name))?.[1];
   return /^\d+$/.test(term ?? '') ? [word, term, command] : null;

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { format } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import {
   checkedCorrections,
@@ -221,4 +222,48 @@ test('what a person says of the words of one line holds for all lines of its kin
   ]);
   const { broken } = readText(lines.join('\n'), corrections).finding;
   expect(broken).toMatchObject({ line: 3, text: 'S1 and S0 both lead term 3' });
+});
+
+describe("the format of Node's console.log()", () => {
+  const entries = (...commands: string[]) => commands.map(command => ({ term: 1, command }));
+  const state = (id: number, role: string, log: object[], commitIndex = 0, currentTerm = 1) =>
+    format(`S${id}`, { currentTerm, votedFor: null, role, log, commitIndex });
+
+  test('is read on one line', () => {
+    const line = "S0 { currentTerm: 1, role: 'leader', log: [ { term: 1, command: 'a' } ] }";
+    const { recording, finding } = readText(line, '');
+    expect(finding.unread).toBeNull();
+    expect(recording.go(1).frame.servers).toMatchObject([
+      { term: 1, role: 'leader', cells: [{ term: 1, text: 'a' }] },
+    ]);
+  });
+
+  test('is read over many lines, and commands say nothing about the server', () => {
+    const log = entries('a, term: 7', "role: 'leader'", 'get x');
+    const run = [state(0, 'leader', log), state(1, 'follower', log), state(0, 'leader', log, 3)];
+    const { recording, finding } = readText([...run, state(2, 'follower', [])].join('\n'), '');
+    expect(isSound(finding), JSON.stringify(finding)).toBe(true);
+    expect(recording.go(4).frame.servers).toMatchObject([
+      { term: 1, role: 'leader', commit: 3, cells: [{ text: 'a, term: 7' }, {}, {}] },
+      { term: 1, role: 'follower' },
+      { cells: [] },
+    ]);
+    expect(read(...run, state(2, 'leader', [], 0, 2)).broken!.line).toBe(
+      run.join('\n').split('\n').length + 1,
+    );
+  });
+
+  test('is not assumed for lines of several servers between braces', () => {
+    expect(
+      read('cluster {', '  S0 term=1 role=leader', '  S1 term=1 role=leader', '}').broken!.line,
+    ).toBe(3);
+  });
+
+  test.each([
+    ['an object that is cut off', state(0, 'leader', entries('a', 'b')).slice(0, -2)],
+    ['a log that Node has shortened', state(0, 'leader', entries(...'a'.repeat(101)))],
+  ])('is undecided for %s', (_, text) => {
+    const { broken, unread } = read('S1 term=1 role=follower', text);
+    expect([broken, unread === null]).toEqual([null, false]);
+  });
 });

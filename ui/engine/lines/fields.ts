@@ -6,7 +6,7 @@ import { headOf } from './head.ts';
 import { before, type Field, LIST, type Part, partOf, ROLE } from './parts.ts';
 import { withoutOwnName, withSubjects } from './subject.ts';
 
-const IS = '"?(?: is| now| to| up to| from| at)* ?[:=[(]? ?"?';
+const IS = `"?(?: is| now| to| up to| from| at)* ?[:=[(]? ?["']?`;
 /** Of `0 -> 1` and `from 0 to 1`, the second number counts. */
 const NUMBER = String.raw`(?:-?\d+ ?(?:-+>|=>|→| to(?<=from \d+ to)) ?(?:T:?|term=)?)?(-?\d+)\b`;
 /** Behind `=` anything is a value, so that the page can say what it could not read. */
@@ -47,7 +47,7 @@ const OWN = /\b(?:my|own|cur\w*|rf|self|saved|now)\b|^(?:my|cur)/i;
 /** Some entries, and not the whole log. */
 const PIECE =
   /\b(?:append\w*|add\w*|sen[dt]\w*|receiv\w*|got|new|appl\w+|commit\w*|truncat\w+|delet\w+) $/i;
-const ENTRIES = new RegExp(String.raw`(?=\[&?\{)${LIST}`, 'g');
+const ENTRIES = new RegExp(String.raw`(?=\[ ?&?\{)${LIST}`, 'g');
 const STRUCT = /\{(?:[^{}]|\{[^{}]*\})*\}/g;
 
 interface Line {

@@ -5,7 +5,7 @@
 const COLUMNS = [0, 1, -1, -2];
 
 export function isUnnamed(word: string): boolean {
-  return /^\{(?!\w+:)/.test(word);
+  return /^\{(?!\w+:| \w+: )/.test(word);
 }
 
 export class UnnamedStructs {

@@ -167,8 +167,8 @@ const distant = { servers: 5, network: DISTANT, syncMs: 3 };
 
 export const SERVICE: readonly ServiceScenario[] = [
   { part, name: 'one-client', run: oneClient, settings, harsh },
-  { part, name: 'unusual-strings', run: lab => unusualStrings(lab), settings, harsh },
   { part, name: 'shared-keys', run: sharedKeys, settings, harsh },
+  { part, name: 'unusual-strings', run: lab => unusualStrings(lab), settings, harsh },
   { part, name: 'write-latency', run: writeLatency, settings, harsh: distant },
   { part, name: 'leader-crashes', run: leaderLeaves('crash'), settings, harsh },
   { part, name: 'leader-cut-off', run: leaderLeaves('isolate'), settings, harsh },

@@ -63,9 +63,12 @@ test('an orderly stop reports no lost voters, even if the leader exits before th
     ...options,
     instances: ['host1:1', 'host2:1', 'host3:1'],
   });
-  const leader = nodes.find(({ isLeader }) => isLeader)!;
   const closed = Promise.all(nodes.map(node => node.close()));
-  while (leader.report().raft.config.outgoing.length === 0) await service.clock.advance(1);
+  // The first leader hands over when it begins to stop.
+  const remover = () =>
+    nodes.find(node => node.isLeader && node.report().raft.config.outgoing.length > 0);
+  for (let ms = 0; ms < 1000 && remover() === undefined; ms++) await service.clock.advance(1);
+  const leader = remover()!;
   await service.clock.advance(3);
   await service.done(leader.kill());
   await service.done(closed);

@@ -9,6 +9,7 @@ import { queryOf } from '../../../src/library/sqlite/engine/query.ts';
 import { database, sqliteDatabase } from '../../../src/library/sqlite/index.ts';
 import { SqlEngine } from '../../../src/library/sqlite/machine/drafts.ts';
 import { OpenDatabase } from '../../../src/library/sqlite/machine/open-database.ts';
+import { oneWriterDatabase } from '../../../src/library/sqlite/machine/sqlite-database.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
@@ -155,5 +156,52 @@ describe('disk space', { timeout: 60_000 }, () => {
       await until('no snapshot', () => readdirSync(join(dataDir, 'snapshots')).length === 0);
       await node.kill();
     }
+  });
+});
+
+describe('the database of kontiki run', () => {
+  const MIB = 2 ** 20;
+  const sizeIn = (dataDir: string) => statSync(join(dataDir, 'db/state.sqlite')).size;
+  const ROWS = 'SELECT rowid, length(a) FROM t';
+
+  /** Leaves two rows of 300, whose ids a VACUUM would change. */
+  async function emptied(node: Awaited<ReturnType<typeof start>>) {
+    const db = database(node);
+    await db.exec('CREATE TABLE t (a)');
+    await db.run(FILL.replace('600', '300'));
+    await db.run('DELETE FROM t WHERE rowid NOT IN (7, 300)');
+    return db.all(ROWS);
+  }
+
+  test('gives back the space of deleted rows while it runs', async () => {
+    const dataDir = scratch();
+    const node = await start(dataDir, oneWriterDatabase());
+    const rows = await emptied(node);
+    // A launcher's renewals of its election cause commits too.
+    await until(
+      'the file has shrunk',
+      async () => {
+        await node.map('renewals').set('at', Date.now());
+        return sizeIn(dataDir) > 4 * MIB && sizeIn(dataDir) < 6 * MIB;
+      },
+      50_000,
+    );
+    expect(await database(node).all(ROWS)).toEqual(rows);
+    expect(await database(node).all('PRAGMA integrity_check')).toEqual([{ integrity_check: 'ok' }]);
+  });
+
+  test('of 0.12 is compacted at a start, and keeps its row ids', async () => {
+    const dataDir = scratch();
+    const earlier = await start(dataDir);
+    const rows = await emptied(earlier);
+    await earlier.close();
+    expect(sizeIn(dataDir)).toBeGreaterThan(28 * MIB);
+    const node = await start(dataDir, oneWriterDatabase());
+    expect(sizeIn(dataDir)).toBeLessThan(MIB);
+    expect(await database(node).all(ROWS)).toEqual(rows);
+    await node.close();
+    const file = new (sqlite().DatabaseSync)(join(dataDir, 'db/state.sqlite'));
+    expect(file.prepare('PRAGMA auto_vacuum').get()).toEqual({ auto_vacuum: 2 });
+    file.close();
   });
 });

@@ -26,7 +26,7 @@ export abstract class BaseMachine<Command> extends DurableStateMachine<Command, 
   };
   /** The function that creates it, for messages. */
   protected abstract readonly name: string;
-  protected abstract readonly rules: Pick<DatabaseHost, 'explain' | 'hasDrafts'>;
+  protected abstract readonly rules: Pick<DatabaseHost, 'explain' | 'hasDrafts' | 'shrinks'>;
   #open: OpenDatabase | null = null;
   #isInUse = false;
   #warn: (text: string) => void = () => {};

@@ -39,7 +39,7 @@ export function sqliteDatabase(options: SqliteDatabaseOptions = {}): SqliteDatab
   return new Machine(importFrom === undefined ? undefined : pathOf('importFrom', importFrom));
 }
 
-/** @internal A sqliteDatabase() for a cluster in which one node makes nearly all transactions. */
+/** @internal A sqliteDatabase() for `kontiki run`: one node makes nearly all transactions, and the file shrinks. */
 export function oneWriterDatabase(): SqliteDatabase {
   return new Machine(undefined, true);
 }
@@ -65,10 +65,11 @@ class Machine extends BaseMachine<never> {
   readonly [IMPORT_SOURCE]: ImportSource | undefined;
   readonly [REPLAYABLE] = sqliteReplay(() => this.database.storage.temporaryFile());
   protected readonly name = 'sqliteDatabase()';
-  protected readonly rules = { hasDrafts: true, explain: () => null };
+  protected readonly rules: { hasDrafts: true; shrinks: boolean; explain: () => null };
 
-  constructor(importFrom: string | undefined, hasOneWriter?: boolean) {
+  constructor(importFrom: string | undefined, hasOneWriter = false) {
     super();
+    this.rules = { hasDrafts: true, shrinks: hasOneWriter, explain: () => null };
     this[TRANSACTION_ENGINE] = new SqlEngine(() => this.database, hasOneWriter);
     if (importFrom === undefined) return;
     this[IMPORT_SOURCE] = {

@@ -191,6 +191,7 @@ export class WriteConnection {
       }
       this.#records.clear();
       this.#repeats = [];
+      this.#storage.committing?.();
       const hasNewSchema = end(writer, 'COMMIT');
       this.#enter({ kind: 'committed' });
       this.#commitTimer.committed(this.#storage.committed(hasNewSchema), ageMs);

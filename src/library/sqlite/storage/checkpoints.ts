@@ -79,6 +79,13 @@ export class Checkpoints {
     return walBytes;
   }
 
+  /** Lets the next commit start a checkpoint, however small the WAL is. */
+  makeDue(): void {
+    void Promise.resolve(this.running).then(() => {
+      this.#dueAtBytes = 0;
+    });
+  }
+
   startIfDue(): void {
     if (this.running !== null || this.#walBytes < this.#dueAtBytes) return;
     this.running = this.#run()

@@ -23,6 +23,7 @@ import { FileExport } from './file-export.ts';
 import { type ProcessSnapshot, ProcessSnapshots } from './process-snapshots.ts';
 import { type ReadSnapshot, ReadSnapshots } from './read-snapshots.ts';
 import { NoProcessError, ReportProcesses } from './report-processes.ts';
+import { makeShrinkable, pragmaOf, releasePages, SHRINKABLE } from './shrinking.ts';
 import { BUSY_MS, type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
 
 export const DATABASE_FILE = 'state.sqlite';
@@ -53,6 +54,7 @@ export class FileStorage implements DatabaseStorage {
   #places: FilePlace[] = [];
   #pageBytes = 0;
   #hasDroppedDraft = false;
+  #isReleasing = false;
   #checkpoints!: Checkpoints;
   readonly #directory: string;
   readonly #events: StorageEvents;
@@ -94,6 +96,7 @@ export class FileStorage implements DatabaseStorage {
     if (names.includes(DAMAGED_FILE)) this.#checkIntegrity();
     for (const name of names.filter(name => name.startsWith(TEMPORARY)))
       fs.rmSync(join(directory, name), { recursive: true });
+    if (events.shrinks) makeShrinkable(this.name, this.temporaryFile());
     syncDirectory(dirname(directory));
     this.#connect();
   }
@@ -156,6 +159,13 @@ export class FileStorage implements DatabaseStorage {
 
   temporaryFile(): string {
     return join(this.#directory, `${TEMPORARY}${++this.#temporaryFiles}`);
+  }
+
+  committing(): void {
+    if (!this.#events.shrinks) return;
+    const wasReleasing = this.#isReleasing;
+    this.#isReleasing = releasePages(pragmaOf(sql => this.writer.own(sql)));
+    if (wasReleasing && !this.#isReleasing) this.#checkpoints.makeDue();
   }
 
   committed(hasNewSchema: boolean): number {
@@ -286,8 +296,10 @@ export class FileStorage implements DatabaseStorage {
   #connect(): void {
     const { DatabaseSync } = sqlite();
     const { hasDrafts } = this.#events;
+    const isNew = !fs.existsSync(this.name);
     try {
       this.writer = new Connection(new DatabaseSync(this.name, { timeout: BUSY_MS }), hasDrafts);
+      if (this.#events.shrinks && isNew) this.writer.native.exec(SHRINKABLE);
       this.writer.native.exec(WRITER_SETTINGS);
       this.#events.connected(this.writer);
       this.#pageBytes = Number(this.writer.own('PRAGMA page_size').get()!['page_size']);

@@ -41,6 +41,8 @@ export interface DatabaseStorage {
   openProcessSnapshot?(isWhole: boolean, ended: AbortSignal): Promise<ProcessSnapshot | null>;
   /** A path for a file that the next start deletes; null in memory. */
   temporaryFile(): string | null;
+  /** Called at the end of each transaction, before its commit. */
+  committing?(): void;
   /** Called after each transaction. Returns about how many bytes it has written. */
   committed(hasNewSchema: boolean): number;
   /** Gives back the disk space of a large draft, now or at the next commit. `isFull`: of a small draft too. */
@@ -59,6 +61,8 @@ export interface DatabaseStorage {
 export interface StorageEvents {
   /** Selects the rules of sqliteDatabase() for the connections. */
   readonly hasDrafts: boolean;
+  /** Whether the file gives its free pages back. */
+  readonly shrinks?: boolean | undefined;
   /** Called for each new connection that writes. */
   connected(writer: Connection): void;
   /** Commits the writer's transaction, if it has one. */

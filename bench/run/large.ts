@@ -68,6 +68,16 @@ export async function measureLarge(megabytes: number, start: Start): Promise<voi
       for (const member of members) member.start();
       return active();
     });
+    await step('until the standbys have their copies', async () => {
+      const first = await active();
+      const isReady = ({ file }: Member) =>
+        sizeOf(`${file}.kontiki/ready.db`) >= sizeOf(first.file);
+      await until(
+        () => cluster.others(first).every(isReady),
+        () => cluster.logs,
+        WAIT_MS,
+      );
+    });
     await succession('SIGKILL');
     await succession('SIGTERM');
     await step('writes without a pause for 20 s', async () => {

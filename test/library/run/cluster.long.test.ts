@@ -94,6 +94,12 @@ describe('three launchers', { timeout: 180_000 }, () => {
       expect([failures, await first.call('get', 'slow')]).toEqual([[], calls]);
       expect(cluster.starts.slice(1).length).toBeLessThanOrEqual(2);
       expect((await first.call('env')).VERSION).toBe('v2');
+      // Rule 20.
+      const active = await cluster.active();
+      const [{ page_count: pages }] = await active.call('sql', 'PRAGMA page_count');
+      const copies = cluster.others(active).map(({ file }) => `${file}.kontiki/ready.db`);
+      const sizes = () => copies.map(one => fs.statSync(one, { throwIfNoEntry: false })?.size);
+      await expect.poll(sizes).toEqual([4096 * pages, 4096 * pages]);
     },
   );
 

@@ -79,7 +79,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     );
     await cluster.startAll();
     expect([await member.call('get', 'a'), keptBy(member, 'found')]).toEqual([1, []]);
-    expect(keptBy(member, 'last')).toHaveLength(1);
+    expect(keptBy(member, '')).toEqual([]);
   });
 
   test('rule 15: a file that is changed right after a crash is set aside', async () => {
@@ -492,7 +492,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     );
     await cluster.member
       .start({ env: { NODE_OPTIONS: `--require ${preload}` } })
-      .logs('the disk lacks 64 MiB');
+      .logs('the disk lacks 32 MiB');
     expect([
       cluster.starts,
       execFileSync('head', ['-c', '6', cluster.member.file]).toString(),

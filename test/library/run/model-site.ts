@@ -39,6 +39,8 @@ export class Disk {
   isBlocked = false;
   record: { cluster: number; leftAt: Position | null } = { cluster: 0, leftAt: null };
   reached = 0;
+  /** The time that the next update of the copy takes. */
+  followMs = 0;
   readonly moved = new Map<string, Image>();
 
   /** Returns false if the path is taken. */
@@ -70,6 +72,7 @@ export class ModelSite implements Site, DatabaseFile {
   readonly file = this;
   readonly path = 'data.db';
   readonly folder = 'data.db.kontiki';
+  lacksRoom: string | null = null;
   application: ModelApplication | null = null;
   /** The launcher's process has been killed, so what is left of its work has no effect. */
   isDead = false;
@@ -113,9 +116,9 @@ export class ModelSite implements Site, DatabaseFile {
     return [...this.#disk.moved.keys()].filter(name => name.startsWith('found'));
   }
 
-  move(as: 'last' | 'original' | 'found'): string {
+  move(as: 'ready' | 'original' | 'found'): string {
     const { disk } = this;
-    const name = as === 'last' ? as : `${as}-${disk.moved.size}`;
+    const name = as === 'ready' ? as : `${as}-${disk.moved.size}`;
     disk.moved.set(name, disk.file!.image);
     disk.file = null;
     disk.record = { ...disk.record, leftAt: null };
@@ -139,6 +142,12 @@ export class ModelSite implements Site, DatabaseFile {
   async keep(stored: StoredFile): Promise<string> {
     this.disk.moved.set('replaced', imageOf(stored));
     return 'replaced';
+  }
+
+  async follow(): Promise<void> {
+    const { followMs } = this.disk;
+    this.disk.followMs = 0;
+    if (followMs > 0) await pause(this.#world.clock, followMs);
   }
 
   async write(stored: StoredFile, cluster: number): Promise<void> {

@@ -204,6 +204,30 @@ describe('the succession', () => {
   });
 });
 
+describe('rule 20', () => {
+  test('a new release takes over only when its copy is ready', async () => {
+    await using world = await serving();
+    const [first, next] = [world.active!, world.standbys[0]!];
+    await world.stop(next);
+    next.disk.followMs = 10_000;
+    await world.start(next, 'v2');
+    await world.clock.advance(9000);
+    expect(world.active).toBe(first);
+    await world.until(() => world.active === next, 5000);
+  });
+
+  test('a standby without room degrades the verdict', async () => {
+    await using world = await serving();
+    world.standbys[0]!.process!.site.lacksRoom = 'the disk lacks 5 MiB';
+    await world.until(() => healthOf(world, world.active!).verdict === 'degraded', 15_000);
+    const [problem] = healthOf(world, world.active!).problems;
+    expect(problem).toMatchObject({
+      name: 'DISK_NEARLY_FULL',
+      detail: expect.stringContaining('5 MiB'),
+    });
+  });
+});
+
 describe('rule 19', () => {
   const reporting = (world: VirtualLaunchers) =>
     world.machines.filter(one =>

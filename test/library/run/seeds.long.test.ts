@@ -98,7 +98,7 @@ async function simulate(seed: number): Promise<string[]> {
   if (verdict !== 'legal') violations.push(`the history is ${verdict}`);
   if (world.rowsAt(last) !== world.storedAt(last).length) violations.push('rows are left over');
   for (const [{ disk }, image] of usersFiles) {
-    const kept = [...disk.moved].filter(([name]) => name !== 'last').map(([, one]) => one);
+    const kept = [...disk.moved].filter(([name]) => name !== 'ready').map(([, one]) => one);
     if (!kept.includes(image)) violations.push(`a file of the user is lost: ${image}`);
   }
   return violations;

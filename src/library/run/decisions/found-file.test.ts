@@ -14,8 +14,7 @@ test("rule 15: only this cluster's own copy is ever deleted, and no file with da
     for (const position of [NOW, NEW])
       for (const isAlone of [true, false]) {
         const action = fileAction({ found, position, isAlone });
-        if (action === 'keepLast')
-          expect([found.kind, found.cluster === 6]).toEqual(['own', false]);
+        if (action === 'reuse') expect([found.kind, found.cluster === 6]).toEqual(['own', false]);
         if (action === 'block') expect(['none', 'empty']).toContain(found.kind);
       }
 });
@@ -28,7 +27,7 @@ test('rule 15: a file that is ahead of its node is never deleted, and never hidd
   expect(actions(NOW, true)).toEqual(['setAside', 'adopt']);
   expect(actions(NOW, false)).toEqual(['setAside', 'setAside']);
   expect(actions(NEW, true)).toEqual(['report', 'offer']);
-  expect(actions({ cluster: 7, batch: 6 }, true)).toEqual(['keepLast', 'keepLast']);
+  expect(actions({ cluster: 7, batch: 6 }, true)).toEqual(['reuse', 'reuse']);
 });
 
 test.each<[string, Found, typeof NOW, boolean, FileAction]>([
@@ -44,7 +43,7 @@ test.each<[string, Found, typeof NOW, boolean, FileAction]>([
     { kind: 'own', cluster: 7, leftAt: null },
     NEW,
     true,
-    'keepLast',
+    'reuse',
   ],
   ['a copy of an earlier cluster', { kind: 'own', cluster: 6, leftAt: null }, NEW, true, 'report'],
   [

@@ -29,9 +29,9 @@ export interface FileFacts {
 
 /**
  * `offer` and `adopt` leave the file in place until this launcher wins the election and replicates it. `report` leaves it
- * too, and makes the cluster wait. `keepLast` replaces the previous copy, and is the only action that deletes data.
+ * too, and makes the cluster wait. `reuse` overwrites the file with the cluster's pages, and is the only action that deletes data.
  */
-export type FileAction = 'block' | 'keepLast' | 'setAside' | 'offer' | 'adopt' | 'report';
+export type FileAction = 'block' | 'reuse' | 'setAside' | 'offer' | 'adopt' | 'report';
 
 export function fileAction({ found, position, isAlone }: FileFacts): FileAction {
   const { kind, cluster, leftAt, reached = 0 } = found;
@@ -43,11 +43,11 @@ export function fileAction({ found, position, isAlone }: FileFacts): FileAction 
     const isEarlier = cluster !== 0 && cluster !== position.cluster;
     if ((isEarlier || isAhead) && leftAt === null) return 'report';
     if (kind === 'none') return 'block';
-    return kind === 'own' && leftAt === null ? 'keepLast' : 'offer';
+    return kind === 'own' && leftAt === null ? 'reuse' : 'offer';
   }
   if (kind === 'none' || kind === 'empty') return 'block';
   // After a restore, a copy may have newer writes than the cluster.
-  if (kind === 'own' && !isAhead) return cluster === position.cluster ? 'keepLast' : 'setAside';
+  if (kind === 'own' && !isAhead) return cluster === position.cluster ? 'reuse' : 'setAside';
   const isCurrent = leftAt?.cluster === position.cluster && leftAt.batch >= position.batch;
   return isAlone && isCurrent ? 'adopt' : 'setAside';
 }

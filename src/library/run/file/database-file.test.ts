@@ -7,6 +7,11 @@ import { sqlite } from '../../sqlite/native.ts';
 import { checkReplacement, LocalFile } from './database-file.ts';
 import { accessOf, giveAccess } from './file-access.ts';
 
+const zeros = (pageCount: number) => ({
+  ...{ batch: 1, generation: 0, pageSize: 512, pageCount },
+  chunk: () => new Uint8Array(512 * pageCount),
+  rowsAfter: () => [],
+});
 const temporaryFolder = () => fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki #?'));
 
 test.each([
@@ -54,7 +59,7 @@ test('rule 15: the next launcher learns the last batch of the file', async () =>
   using folder = temporaryFolder();
   const path = join(folder.path, 'data.db');
   const first = new LocalFile(path, () => {});
-  await first.write({ pageSize: 0, pageCount: 0, chunk: () => new Uint8Array() }, 7, undefined);
+  await first.write(zeros(0), 7, undefined);
   fs.writeFileSync(path, 'pages');
   for (const batch of [100, 12]) first.reached(batch);
   first.close();
@@ -66,7 +71,7 @@ test('rule 15: the next launcher learns the last batch of the file', async () =>
 test('rules 15 to 17: a written file is its own until the user changes it, and a folder then takes its place', async () => {
   using folder = temporaryFolder();
   const file = new LocalFile(join(folder.path, 'data.db'), () => {});
-  await file.write({ pageSize: 512, pageCount: 1, chunk: () => new Uint8Array(512) }, 7, undefined);
+  await file.write(zeros(1), 7, undefined);
   expect(await file.leave({ cluster: 7, batch: 5 })).toBe(true);
   expect(file.find()).toMatchObject({ kind: 'own', leftAt: { cluster: 7, batch: 5 } });
   fs.appendFileSync(file.path, 'more');
@@ -76,6 +81,22 @@ test('rules 15 to 17: a written file is its own until the user changes it, and a
   file.block(7);
   expect(fs.statSync(file.path).isDirectory()).toBe(true);
   expect(() => new LocalFile(file.path, () => {})).toThrow('another launcher uses');
+  file.close();
+});
+
+test('rule 20: a start renames the copy, and a disk without room is reported before it', async () => {
+  using folder = temporaryFolder();
+  const file = new LocalFile(join(folder.path, 'data.db'), () => {});
+  const copy = join(file.folder, 'ready.db');
+  await file.follow(() => zeros(2));
+  const huge = { ...zeros(2), pageCount: 2 ** 44 };
+  await file.follow(() => huge);
+  expect([file.lacksRoom, fs.existsSync(copy)]).toEqual([expect.stringContaining('lacks'), false]);
+  await expect(file.write(huge, 7, undefined)).rejects.toThrow('the disk lacks');
+  await file.follow(() => zeros(2));
+  const { ino } = fs.statSync(copy);
+  await file.write({ ...zeros(2), chunk: () => expect.unreachable() }, 7, undefined);
+  expect([file.lacksRoom, fs.statSync(file.path)]).toMatchObject([null, { ino, size: 1024 }]);
   file.close();
 });
 

@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { copyFile, open, rm } from 'node:fs/promises';
+import { copyFile, open, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { invalid } from '../../../core/base/check-options.ts';
@@ -16,20 +16,18 @@ import { Background } from '../../sqlite/storage/background.ts';
 import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
-import type { DatabaseFile, StoredFile } from '../launcher/site.ts';
+import type { DatabaseFile, StoredFile, StoredPages } from '../launcher/site.ts';
 import { userOf } from '../process/process-list.ts';
 import type { Part } from '../state/page-writer.ts';
 import { accessOf, giveAccess } from './file-access.ts';
 import { differingParts, headerAt, headerOf } from './file-pages.ts';
 import { notSqliteError } from './not-sqlite.ts';
 import { PathRecord } from './path-record.ts';
+import { ReadyCopy } from './ready-copy.ts';
+import { lackingBytes, noRoomText } from './room.ts';
+import { ALL_ENDS, DATA_ENDS, removeAll, stampOf, statOf } from './sqlite-files.ts';
 import { refuseWrites } from './stale-copy.ts';
 
-/** The files that hold a database's contents. */
-const DATA_ENDS = ['', '-wal', '-journal'];
-const ALL_ENDS = [...DATA_ENDS, '-shm'];
-/** Room for the WAL and the node's log. */
-const SPARE_BYTES = 64 * 1024 * 1024;
 const LINKS_MAX = 40;
 const SQLITE_CORRUPT = 11;
 /** Any write by the application changes this time. */
@@ -41,7 +39,9 @@ export class LocalFile implements DatabaseFile {
   readonly spillPath: string;
   /** The time of modification with which write() has left the file. */
   writtenAtMs: number | null = null;
+  lacksRoom: string | null = null;
   readonly #record: PathRecord;
+  readonly #copy: ReadyCopy;
   readonly #log: Log;
   #hashed = { stamp: '', hash: '' };
 
@@ -53,7 +53,10 @@ export class LocalFile implements DatabaseFile {
     if (statOf(this.path)?.isDirectory() && !fs.existsSync(this.folder))
       throw invalid(`${this.path} is a folder. --file must be the path of the SQLite file itself.`);
     this.#record = new PathRecord(this.path, this.folder);
+    this.#copy = new ReadyCopy(join(this.folder, 'ready.db'), log);
     removeAll(this.#work);
+    // 0.12 kept the file of its previous epoch.
+    removeAll(join(this.folder, 'last.db'));
   }
 
   /** Rejects once the launcher's folder has been deleted or replaced. */
@@ -106,12 +109,16 @@ export class LocalFile implements DatabaseFile {
     return names.filter(name => /^found-.*\.db$/.test(name)).map(name => join(this.folder, name));
   }
 
-  move(wanted: 'last' | 'original' | 'found'): string {
+  move(wanted: 'ready' | 'original' | 'found'): string {
     // The application's own processes have ended, so this is one that an operator has started.
     const user = userOf(this.path);
     // Its last commits may be in no batch, so the next epoch must not delete this copy.
-    const as = user !== undefined && wanted === 'last' ? 'found' : wanted;
-    const suffix = { last: '', original: `-${this.#hashed.hash.slice(0, 12)}`, found: `-${now()}` };
+    const as = user !== undefined && wanted === 'ready' ? 'found' : wanted;
+    const suffix = {
+      ready: '',
+      original: `-${this.#hashed.hash.slice(0, 12)}`,
+      found: `-${now()}`,
+    };
     const target = join(this.folder, `${as}${suffix[as]}.db`);
     // An older WAL must not be applied to the new file.
     removeAll(target);
@@ -160,24 +167,43 @@ export class LocalFile implements DatabaseFile {
 
   async keep(stored: StoredFile): Promise<string> {
     const target = join(this.folder, `replaced-${now()}.db`);
-    await this.#writeWork(stored, true);
+    this.#checkRoom(stored.pageSize * stored.pageCount);
+    try {
+      await writeFile(this.#work, chunksOf(stored, stored.chunk), { mode: 0o600, flush: true });
+    } catch (error) {
+      removeAll(this.#work);
+      throw error;
+    }
     fs.renameSync(this.#work, target);
     syncDirectory(this.folder);
     return target;
   }
 
-  async write(stored: StoredFile, cluster: number, access: FileAccess | undefined): Promise<void> {
+  async follow(current: () => StoredPages): Promise<void> {
+    const stored = current();
+    this.#checkRoomForCopy(stored);
+    const canFollow = stored.generation !== null && stored.pageCount > 0;
+    if (canFollow && this.lacksRoom === null) await this.#copy.catchUp(current);
+  }
+
+  async write(stored: StoredPages, cluster: number, access: FileAccess | undefined): Promise<void> {
     const isNew = stored.pageCount === 0;
-    if (!isNew) await this.#writeWork(stored, false);
+    if (isNew) this.#copy.remove();
+    else {
+      this.#checkRoomForCopy(stored);
+      if (this.lacksRoom !== null) throw new Error(this.lacksRoom);
+      await this.#copy.catchUp(() => stored);
+    }
     this.unblock();
     // A file that has appeared since the path was cleared is the user's.
     this.#removeEmpty();
     this.#record.write({ cluster, isOwn: true });
     this.writtenAtMs = null;
     if (isNew) return;
-    giveAccess(this.#work, this.path, access);
-    fs.utimesSync(this.#work, WRITTEN_AT, WRITTEN_AT);
-    fs.renameSync(this.#work, this.path);
+    const copy = this.#copy.path;
+    giveAccess(copy, this.path, access);
+    fs.utimesSync(copy, WRITTEN_AT, WRITTEN_AT);
+    fs.renameSync(copy, this.path);
     this.writtenAtMs = fs.statSync(this.path).mtimeMs;
   }
 
@@ -268,31 +294,18 @@ export class LocalFile implements DatabaseFile {
     }
   }
 
-  async #writeWork(stored: StoredFile, isSynced: boolean): Promise<void> {
-    this.#checkRoom(stored.pageSize * stored.pageCount);
-    const file = await open(this.#work, 'w', 0o600);
-    try {
-      for (const chunk of chunksOf(stored, stored.chunk)) await file.writeFile(chunk);
-      if (isSynced) await file.sync();
-    } catch (error) {
-      removeAll(this.#work);
-      throw error;
-    } finally {
-      await file.close();
-    }
+  /** The copy can be made again, so it gives way. */
+  #checkRoom(bytes: number): void {
+    if (lackingBytes(this.folder, bytes) > 0) this.#copy.remove();
+    const lacking = lackingBytes(this.folder, bytes);
+    if (lacking > 0) throw new Error(noRoomText(lacking, this.path));
   }
 
-  /** A full disk would stop the node too, and so cost its vote. */
-  #checkRoom(bytes: number): void {
-    const lacking = (): number => {
-      const { bavail, bsize, blocks } = fs.statfsSync(this.folder);
-      return blocks === 0 ? 0 : bytes + SPARE_BYTES - bavail * bsize;
-    };
-    if (lacking() > 0) removeAll(join(this.folder, 'last.db'));
-    if (lacking() <= 0) return;
-    throw new Error(
-      `the disk lacks ${Math.ceil(lacking() / 2 ** 20)} MiB for ${this.path}. Give each node room for four times the database`,
-    );
+  /** The node needs the room more than a copy that can't be completed. */
+  #checkRoomForCopy(stored: StoredPages): void {
+    const lacking = this.#copy.lackingBytes(stored);
+    this.lacksRoom = lacking === 0 ? null : noRoomText(lacking, this.path);
+    if (lacking > 0) this.#copy.remove();
   }
 }
 
@@ -348,18 +361,4 @@ export function targetOf(path: string): string {
 
 function now(): string {
   return new Date().toISOString().replace(/[-:]/g, '');
-}
-
-function statOf(path: string): fs.Stats | undefined {
-  return fs.statSync(path, { throwIfNoEntry: false });
-}
-
-/** Changes with any write to the database. */
-function stampOf(path: string): string {
-  const stats = DATA_ENDS.map(end => statOf(path + end));
-  return stats.map(one => (one?.size ? `${one.ino}/${one.size}/${one.ctimeMs}` : '')).join();
-}
-
-function removeAll(path: string): void {
-  for (const end of ALL_ENDS) fs.rmSync(path + end, { force: true });
 }

@@ -19,7 +19,7 @@ import type { RunNode, RunState } from '../state/run-state.ts';
 import { Gate } from './gate.ts';
 import { OpenRequests } from './open-requests.ts';
 import type { LocalRoute } from './route.ts';
-import type { Application, DatabaseFile, Exit, Site, StoredFile } from './site.ts';
+import type { Application, DatabaseFile, Exit, Site, StoredPages } from './site.ts';
 
 export const ELECTION = 'application';
 
@@ -328,13 +328,21 @@ export class Epoch {
   }
 }
 
-export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSignal): StoredFile {
-  const { pageSize, pageCount } = pointer;
-  const chunk = (first: number): Uint8Array => {
-    signal?.throwIfAborted();
-    return state.chunk(pointer, first);
+export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSignal): StoredPages {
+  const { batch, pageSize, pageCount } = pointer;
+  return {
+    ...{ batch, pageSize, pageCount },
+    // 0.12 leaves the batch of a row that it overwrites. A state with `access` is from after its last write.
+    generation: state.roster.access === undefined ? null : state.outages,
+    chunk(first) {
+      signal?.throwIfAborted();
+      return state.chunk(pointer, first);
+    },
+    rowsAfter(key) {
+      signal?.throwIfAborted();
+      return state.rowsAfter(pointer, key);
+    },
   };
-  return { pageSize, pageCount, chunk };
 }
 
 export function accessToRecord(node: RunNode, file: DatabaseFile): FileAccess | undefined {

@@ -41,7 +41,11 @@ export class FileKeeper {
   async check(signal: AbortSignal): Promise<void> {
     const { node, state, file } = this.#parts;
     const action = await this.#clear();
-    if (state.pointer.batch > 0) return;
+    // A file that waits for its adoption becomes the copy itself.
+    if (state.pointer.batch > 0)
+      return action === 'block'
+        ? file.follow(() => storedFile(state, state.pointer, signal))
+        : undefined;
     const offer: Offer =
       action === 'offer'
         ? { kind: 'file', hash: await file.hash() }
@@ -72,7 +76,7 @@ export class FileKeeper {
       }
     } else if (action === 'adopt') {
       const kept = await this.#replaceWith(file.path, writer);
-      file.move('last');
+      file.move('ready');
       log(
         'info',
         `${file.path} is newer than the node's copy, and is adopted. The previous database is in ${kept}`,
@@ -119,7 +123,7 @@ export class FileKeeper {
     const isAlone = node.members.list().length === 1;
     const action = fileAction({ found: file.find(), position, isAlone });
     if (action === 'offer' || action === 'adopt' || action === 'report') return action;
-    if (action === 'keepLast') file.move('last');
+    if (action === 'reuse') file.move('ready');
     else if (action === 'setAside' && (await file.hash()) === state.roster.seed)
       file.move('original');
     else if (action === 'setAside')

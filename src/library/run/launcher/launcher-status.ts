@@ -75,6 +75,11 @@ export function problemsOf(
       'RELEASE_FAILED',
       own?.hasFailed && `Its release is ${JSON.stringify(own.release)}.`,
     ),
+    ...localProblem(
+      'DISK_NEARLY_FULL',
+      file.lacksRoom && `The application can't start on this node: ${file.lacksRoom}.`,
+      'degraded',
+    ),
     ...localProblem('FILE_SET_ASIDE', found.length > 0 && `${found.join(', ')}.`),
   ];
 }

@@ -287,6 +287,8 @@ export class Launcher implements Router {
     const isWilling = !this.#stopping.signal.aborted && this.#parts.clock.now() >= this.#retryAt;
     switch (state.kind) {
       case 'standby':
+        // Rule 20: requests would wait for the rest of this node's copy.
+        if (this.#checks.pending !== null && facts.queue.some(id => id !== facts.self)) return;
         if (isWilling && campaigns(facts)) this.#beginCampaign();
         return;
       case 'campaigning':

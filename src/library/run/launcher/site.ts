@@ -1,7 +1,7 @@
 // The launcher's access to its machine: the application's processes and its file. application.ts and the folder `file`
 // implement these interfaces, and the tests in virtual time have a model of them.
 
-import type { FileSize } from '../../sqlite/import-export/page-tables.ts';
+import type { FileSize, PageRow, RowKey } from '../../sqlite/import-export/page-tables.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
 import type { Batch } from '../state/page-writer.ts';
@@ -11,6 +11,14 @@ import type { OpenRequest } from './open-requests.ts';
 export interface StoredFile extends FileSize {
   /** Returns one chunk, from the page `first` on. */
   chunk(first: number): Uint8Array;
+}
+
+export interface StoredPages extends StoredFile {
+  readonly batch: number;
+  /** While it stays the same, rowsAfter() has every change. Null while launchers of 0.12 may write. */
+  readonly generation: number | null;
+  /** Returns at most one chunk of the rows that follow the key, in its order. */
+  rowsAfter(key: RowKey): PageRow[];
 }
 
 export interface Site {
@@ -31,8 +39,8 @@ export interface DatabaseFile {
   hash(): Promise<string>;
   /** The paths of the files that were set aside, and are still there. */
   foundFiles(): string[];
-  /** Moves the file into the launcher's folder, and returns its new path. `last` replaces the previous copy, unless the file is still in use. */
-  move(as: 'last' | 'original' | 'found'): string;
+  /** Moves the file into the launcher's folder, and returns its new path. `ready` makes it the start of the next copy, unless it is still in use. */
+  move(as: 'ready' | 'original' | 'found'): string;
   /** Rule 17: puts a folder at the path. `cluster` is 0 while the cluster has no data. */
   block(cluster: number): void;
   unblock(): void;
@@ -40,8 +48,12 @@ export interface DatabaseFile {
   read(source: string, stored: StoredFile): Batch;
   /** Writes a copy of `stored` into the launcher's folder, and returns its path. */
   keep(stored: StoredFile): Promise<string>;
+  /** Rule 20: updates the copy that write() will need. */
+  follow(current: () => StoredPages): Promise<void>;
+  /** Why write() would fail for lack of room, as of the last follow(); otherwise null. */
+  readonly lacksRoom: string | null;
   /** Makes the path the launcher's own, and writes `stored` there unless it is empty. */
-  write(stored: StoredFile, cluster: number, access: FileAccess | undefined): Promise<void>;
+  write(stored: StoredPages, cluster: number, access: FileAccess | undefined): Promise<void>;
   /** Records that the launcher's own file has this batch. Never throws. */
   reached(batch: number): void;
   /** Rule 16: hands the launcher's own file over to the user. Returns false if it is not complete. */

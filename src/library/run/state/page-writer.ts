@@ -1,5 +1,6 @@
 // Writes the batches of one epoch. A batch of one part overwrites its pages in one transaction. A larger one adds rows that
-// count only once its last transaction moves the pointer, and the rows that they replace are deleted later.
+// count only once its last transaction moves the pointer, and the rows that they replace are deleted later. Each written
+// row gets its batch, by which the standbys find it (rule 20).
 
 import {
   type FileSize,
@@ -33,8 +34,9 @@ const PAGE_BYTES_MAX = 65_536;
 
 const PAGES = 'kontiki_run_pages';
 const ADD = `REPLACE INTO ${PAGES} VALUES (?, ?, ?)`;
-const OVERWRITE = `UPDATE ${PAGES} SET bytes = ? WHERE rowid =
+const OVERWRITE = `UPDATE ${PAGES} SET bytes = ?, batch = ? WHERE rowid =
   (SELECT rowid FROM ${PAGES} WHERE number = ? ORDER BY batch DESC LIMIT 1)`;
+const DELETE_OLDER = `DELETE FROM ${PAGES} WHERE number = ? AND batch < ?`;
 const MOVE = `UPDATE ${POINTER_TABLE} SET batch = ?, pageSize = ?, pageCount = ?, untidy = ?`;
 const deleting = (condition: string): string =>
   `DELETE FROM ${PAGES} WHERE rowid IN (SELECT rowid FROM ${PAGES} WHERE ${condition} LIMIT ?)`;
@@ -146,8 +148,12 @@ export class PageWriter {
     await this.#fenced((sql, stored) => {
       // Rule 9: an earlier attempt with an unknown outcome has committed.
       if (stored.batch === batch) return;
-      for (const [page, bytes] of pages)
-        if (isStaged || sql.run(OVERWRITE, bytes, page) === 0) sql.run(ADD, page, batch, bytes);
+      for (const [page, bytes] of pages) {
+        if (isStaged || sql.run(OVERWRITE, bytes, batch, page) === 0)
+          sql.run(ADD, page, batch, bytes);
+        // tidy() finds the replaced rows by the batch that this one has just left.
+        else if (before.untidy !== 0) sql.run(DELETE_OLDER, page, batch);
+      }
       sql.run(MOVE, batch, pageSize, pageCount, untidy);
       if (alongside !== undefined) changeRoster(sql, alongside);
     });

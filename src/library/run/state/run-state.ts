@@ -4,15 +4,18 @@ import { pause } from '../../../core/base/clock.ts';
 import { KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
-import type { Row, SqlValue } from '../../sqlite/database.ts';
+import type { Database, Row, SqlValue } from '../../sqlite/database.ts';
 import { queryOf } from '../../sqlite/engine/query.ts';
 import {
   checkedPointer,
   PAGE_TABLES,
+  type PageRow,
   POINTER_TABLE,
   type Pointer,
   READ_POINTER,
+  type RowKey,
   readChunk,
+  readRows,
 } from '../../sqlite/import-export/page-tables.ts';
 import type { SqlDraft } from '../../sqlite/machine/drafts.ts';
 import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
@@ -35,6 +38,8 @@ const READ_ROSTER = 'SELECT json FROM kontiki_run_roster';
 const TABLES = `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB '_kontiki*'`;
 
 export class RunState {
+  /** The number of local reads that have failed. After one, the state may have been repaired. */
+  outages = 0;
   readonly #node: RunNode;
   #known = { json: '', roster: EMPTY_ROSTER };
 
@@ -44,21 +49,25 @@ export class RunState {
 
   /** Like all local reads, it needs a completed open(), and throws while the node is out of service. */
   get pointer(): Pointer {
-    return this.#node.localRead(({ db }) => db.prepare<Pointer>(READ_POINTER).get()!);
+    return this.#read(db => db.prepare<Pointer>(READ_POINTER).get()!);
   }
 
   get roster(): Roster {
-    const { json } = this.#node.localRead(
-      ({ db }) => db.prepare<{ json: string }>(READ_ROSTER).get()!,
-    );
+    const { json } = this.#read(db => db.prepare<{ json: string }>(READ_ROSTER).get()!);
     if (json !== this.#known.json) this.#known = { json, roster: JSON.parse(json) };
     return this.#known.roster;
   }
 
   /** Returns a part of the file as of `pointer`. Throws if the file has changed since. */
   chunk(pointer: Pointer, first: number): Uint8Array {
-    if (this.pointer.batch !== pointer.batch) throw new Error('another node has changed the file');
-    return this.#node.localRead(({ db }) => readChunk(db, pointer, first));
+    this.#checkBatch(pointer);
+    return this.#read(db => readChunk(db, pointer, first));
+  }
+
+  /** Like chunk(), for the rows that follow a key. */
+  rowsAfter(pointer: Pointer, key: RowKey): PageRow[] {
+    this.#checkBatch(pointer);
+    return this.#read(db => readRows(db, pointer, key));
   }
 
   /** Creates the tables if the cluster is new, and changes the roster. */
@@ -112,6 +121,19 @@ export class RunState {
         ['LOCK_LOST', 'LOCK_HELD', 'ABORTED'].includes(error.code));
     if (!isTransient) throw error;
     await pause(this.#node.inspector.clock, RETRY_MS);
+  }
+
+  #checkBatch({ batch }: Pointer): void {
+    if (this.pointer.batch !== batch) throw new Error('another node has changed the file');
+  }
+
+  #read<T>(query: (db: Database) => T): T {
+    try {
+      return this.#node.localRead(({ db }) => query(db));
+    } catch (error) {
+      this.outages += 1;
+      throw error;
+    }
   }
 }
 

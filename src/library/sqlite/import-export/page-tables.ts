@@ -34,6 +34,15 @@ export interface Pointer extends FileSize {
 
 export type Page = readonly [number: number, bytes: Uint8Array];
 
+export interface RowKey {
+  readonly batch: number;
+  readonly number: number;
+}
+
+export interface PageRow extends RowKey {
+  readonly bytes: Uint8Array;
+}
+
 interface Queries {
   prepare(sql: string): { all(...parameters: number[]): unknown[] };
 }
@@ -41,6 +50,9 @@ interface Queries {
 export const READ_POINTER = `SELECT * FROM ${POINTER_TABLE}`;
 const READ_PAGES = `SELECT number, bytes FROM kontiki_run_pages
   WHERE number BETWEEN ? AND ? AND +batch <= ? ORDER BY number, batch`;
+const READ_ROWS = `SELECT batch, number, bytes FROM kontiki_run_pages
+  WHERE (batch, number) > (?, ?) AND batch <= ? AND +number <= ? AND length(bytes) = ?
+  ORDER BY batch, number LIMIT ?`;
 const CHUNK_BYTES = 256 * 1024;
 
 /** Throws if a newer release has written the tables. */
@@ -66,6 +78,13 @@ export function readChunk(db: Queries, pointer: Pointer, first: number): Uint8Ar
   for (const { number, bytes } of rows as { number: number; bytes: Uint8Array }[])
     if (bytes.length === pageSize) chunk.set(bytes, (number - first) * pageSize);
   return chunk;
+}
+
+/** Returns the rows of whole batches that follow `key`, at most one chunk of them. */
+export function readRows(db: Queries, pointer: Pointer, key: RowKey): PageRow[] {
+  const { batch, pageSize, pageCount } = pointer;
+  const limits = [batch, pageCount, pageSize, chunkPagesOf(pageSize)];
+  return db.prepare(READ_ROWS).all(key.batch, key.number, ...limits) as PageRow[];
 }
 
 /** Yields the whole file. */

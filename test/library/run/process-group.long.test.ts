@@ -4,6 +4,7 @@
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ProcessGroup } from '../../../src/library/run/process/process-group.ts';
 import { HAS_PROCESS_LIST, userOf } from '../../../src/library/run/process/process-list.ts';
@@ -62,6 +63,24 @@ describe.runIf(canRun)('a server in its own process group', { timeout: 120_000 }
   const SERVER = `trap 'echo term >>"$0"; n=\${n:-5}' TERM; echo $$ >>"$0"
     while [ "$n" != 0 ]; do sleep 0.05; n=\${n:+$((n - 1))}; done 2>/dev/null`;
   const FORWARDING = 'setsid "$@" & trap "kill $!" TERM; wait; wait';
+
+  test.runIf(['bash', 'script'].every(hasProgram)).each([
+    ['a shell with job control', ['bash', '-c', 'set -m; sleep 100 & wait %1']],
+    ['script', ['script', '-qefc', 'sleep 100', '/dev/null']],
+  ])('rule 8: %s goes on after a suspension', async (_, command) => {
+    const group = new ProcessGroup(command, process.env);
+    onTestFinished(() => group.kill());
+    const stats = () => group.processes.map(pid => fs.readFileSync(`/proc/${pid}/stat`, 'latin1'));
+    const states = () =>
+      stats()
+        .map(stat => /\) (.)/.exec(stat)![1])
+        .join('');
+    await expect.poll(() => stats().join()).toContain('(sleep) S');
+    const before = stats().length;
+    await group.whileSuspended(() => expect.poll(states).toMatch(/^T+$/));
+    await pause(300);
+    await expect.poll(states).toBe('S'.repeat(before));
+  });
 
   test.each([
     ['a wrapper that passes no signal on', ['setsid', '--fork', '--wait']],

@@ -52,3 +52,17 @@ test('a new time, mode or link of the file is no fault', async () => {
   fs.linkSync(path, `${path}.link`);
   await expect(write(2)).resolves.toBeUndefined();
 });
+
+test.skipIf(process.platform === 'win32')(
+  'a removed link to the directory is no fault',
+  async () => {
+    using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-guard-'));
+    const link = join(folder.path, 'link');
+    fs.symlinkSync(folder.path, link);
+    const file = await new NodeDisk(link).open('segment', 'new');
+    await writeAndSync(file, 0, new Uint8Array(4096));
+    fs.unlinkSync(link);
+    await expect(writeAndSync(file, 4096, new Uint8Array(4096))).resolves.toBeUndefined();
+    await file.close();
+  },
+);

@@ -58,6 +58,18 @@ export class ProcessFamily {
   }
 }
 
+/** Each group comes after that of its parent. */
+export function groupsOf(family: readonly Relative[]): number[] {
+  const parents = new Map(family.map(({ pid, parent }) => [pid, parent]));
+  const depthOf = (pid: number): number => {
+    let depth = 0;
+    for (let one = pid; parents.has(one) && depth < family.length; one = parents.get(one)!) depth++;
+    return depth;
+  };
+  const sorted = family.toSorted((a, b) => depthOf(a.pid) - depthOf(b.pid));
+  return [...new Set(sorted.map(({ group }) => group))];
+}
+
 /** The groups that no process of another group has started and still supervises. A supervisor passes signals on itself. */
 export function topGroupsOf(family: readonly Relative[]): number[] {
   const groupOf = new Map(family.map(({ pid, group }) => [pid, group]));

@@ -6,11 +6,12 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { hasCode } from '../../../core/base/files.ts';
 import type { Exit } from '../launcher/site.ts';
-import { ProcessFamily, type Relative, topGroupsOf } from './process-family.ts';
+import { groupsOf, ProcessFamily, type Relative, topGroupsOf } from './process-family.ts';
 import { HAS_PROCESS_LIST } from './process-list.ts';
 
 const POLL_MS = 10;
 const SEARCH_MS = 1000;
+const CONTINUE_AGAIN_MS = [20, 200, 2000];
 /** A process that waits for a disk ends only when that wait does. */
 const KILL_MS = 5000;
 /** A variable by which a daemon is found, which has left the group. */
@@ -36,6 +37,7 @@ export class ProcessGroup {
   #id: number | undefined;
   #suspendedAt: number | null = null;
   #suspendedMs = 0;
+  #continuations: NodeJS.Timeout[] = [];
   #isStopping = false;
 
   /** @param touched A file that gets the time of the group's end, if the launcher dies. */
@@ -90,11 +92,16 @@ export class ProcessGroup {
     if (this.#isStopping) return work();
     this.#suspendedAt = performance.now();
     const groups = groupsOf(this.#find());
-    signal(groups, 'SIGSTOP');
     try {
+      // A shell with job control ends its job if it sees that stop, so parents stop first and continue last.
+      for (const [i, group] of groups.entries()) {
+        if (i > 0) await pause(1);
+        send(-group, 'SIGSTOP');
+      }
       await work();
     } finally {
-      signal(groups, 'SIGCONT');
+      signal(groups.toReversed(), 'SIGCONT');
+      if (groups.length > 1) this.#continueAgain();
       this.#suspendedMs = this.suspendedMs;
       this.#suspendedAt = null;
     }
@@ -124,6 +131,15 @@ export class ProcessGroup {
     this.#watchdog.kill('SIGKILL');
   }
 
+  /** A parent such as `script` stops itself once it learns that its child had stopped. */
+  #continueAgain(): void {
+    const again = (): void => {
+      if (this.#suspendedAt === null) signal(groupsOf(this.#find()), 'SIGCONT');
+    };
+    for (const timer of this.#continuations) clearTimeout(timer);
+    this.#continuations = CONTINUE_AGAIN_MS.map(ms => setTimeout(again, ms).unref());
+  }
+
   async #ended(limitMs: number, whileRunning: (family: Relative[]) => void): Promise<boolean> {
     for (const until = performance.now() + limitMs; ; await pause(POLL_MS)) {
       const family = this.#find();
@@ -148,10 +164,6 @@ export class ProcessGroup {
     if (list !== this.#watched) this.#watchdog.stdin?.write(`${list}\n`);
     this.#watched = list;
   }
-}
-
-function groupsOf(family: readonly Relative[]): number[] {
-  return [...new Set(family.map(({ group }) => group))];
 }
 
 function signal(groups: readonly number[], name: NodeJS.Signals): void {

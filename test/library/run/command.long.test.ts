@@ -82,6 +82,22 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(keptBy(member, '')).toEqual([]);
   });
 
+  test('a sole node with damaged data names the step that begins again with the file', async () => {
+    await using cluster = await lone();
+    await cluster.startAll();
+    const { member } = cluster;
+    await member.call('add', 'a');
+    await member.stop();
+    const state = join(member.dataDir, 'db/state.sqlite');
+    fs.writeFileSync(state, fs.readFileSync(state).fill(7, 100));
+    await member.start().logs('has no peers from which to repair');
+    await member.exited;
+    for (const folder of [`${member.file}.kontiki`, member.dataDir])
+      fs.renameSync(folder, `${folder}.away`);
+    await cluster.startAll();
+    expect(await member.call('get', 'a')).toBe(1);
+  });
+
   test('rule 15: a file that is changed right after a crash is set aside', async () => {
     await using cluster = await lone();
     await cluster.startAll();

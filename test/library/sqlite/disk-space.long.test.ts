@@ -165,10 +165,11 @@ describe('the database of kontiki run', () => {
   const ROWS = 'SELECT rowid, length(a) FROM t';
 
   /** Leaves two rows of 300, whose ids a VACUUM would change. */
-  async function emptied(node: Awaited<ReturnType<typeof start>>) {
+  async function emptied(node: Awaited<ReturnType<typeof start>>, dataDir: string) {
     const db = database(node);
     await db.exec('CREATE TABLE t (a)');
     await db.run(FILL.replace('600', '300'));
+    await until('the rows are in the file', () => sizeIn(dataDir) > 28 * MIB, 50_000);
     await db.run('DELETE FROM t WHERE rowid NOT IN (7, 300)');
     return db.all(ROWS);
   }
@@ -176,13 +177,13 @@ describe('the database of kontiki run', () => {
   test('gives back the space of deleted rows while it runs', async () => {
     const dataDir = scratch();
     const node = await start(dataDir, oneWriterDatabase());
-    const rows = await emptied(node);
+    const rows = await emptied(node, dataDir);
     // A launcher's renewals of its election cause commits too.
     await until(
       'the file has shrunk',
       async () => {
         await node.map('renewals').set('at', Date.now());
-        return sizeIn(dataDir) > 4 * MIB && sizeIn(dataDir) < 6 * MIB;
+        return sizeIn(dataDir) < 6 * MIB;
       },
       50_000,
     );
@@ -193,7 +194,7 @@ describe('the database of kontiki run', () => {
   test('of 0.12 is compacted at a start, and keeps its row ids', async () => {
     const dataDir = scratch();
     const earlier = await start(dataDir);
-    const rows = await emptied(earlier);
+    const rows = await emptied(earlier, dataDir);
     await earlier.close();
     expect(sizeIn(dataDir)).toBeGreaterThan(28 * MIB);
     const node = await start(dataDir, oneWriterDatabase());

@@ -23,7 +23,7 @@ import { type LogPart, SeenLog } from './seen-log.ts';
 import { isAtLeast } from './size.ts';
 import { blank } from './views.ts';
 
-/** More of them nobody walks through, and each takes its place in memory. */
+/** Each step takes memory, and nobody reads more than this many. */
 export const STEPS_MAX = 100_000;
 
 const STEPS_SHOWN = 60;

@@ -113,7 +113,7 @@ function continues(
   return generation === since.generation && pageSize === since.pageSize && stored.batch >= batch;
 }
 
-/** Resolves to the key that the copy has reached, or to null if it must be compared anew. */
+/** Resolves to the key that the copy has reached, or to null if it must be compared again. */
 async function applyRows(
   file: FileHandle,
   current: () => StoredPages,

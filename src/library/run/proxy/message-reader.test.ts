@@ -167,7 +167,7 @@ test('HTTP/1.0 has no chunks', () => {
   expect(ours([text], requestOf).isRefused).toBe(true);
 });
 
-test('a head, its empty lines and trailers have a limit, which holds anew for each message', () => {
+test('a head, its empty lines and trailers have a limit, which applies to each message', () => {
   const withField = (size: number) => `GET / HTTP/1.1\r\nA: ${'a'.repeat(size)}\r\n\r\n`;
   const largest = withField(HEAD_BYTES_MAX - withField(0).length);
   expect(ours([largest, largest], requestOf).messages).toHaveLength(2);

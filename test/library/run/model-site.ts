@@ -8,6 +8,7 @@ import type {
   Changes,
   DatabaseFile,
   Exit,
+  PathCost,
   Site,
   StoredFile,
   Unready,
@@ -110,6 +111,10 @@ export class ModelSite implements Site, DatabaseFile {
 
   async hash(): Promise<string> {
     return this.disk.file!.image.join();
+  }
+
+  costliestPaths(): PathCost[] {
+    return [];
   }
 
   foundFiles(): string[] {

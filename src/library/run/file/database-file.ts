@@ -16,7 +16,7 @@ import { Background } from '../../sqlite/storage/background.ts';
 import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
-import type { DatabaseFile, StoredFile, StoredPages } from '../launcher/site.ts';
+import type { DatabaseFile, PathCost, StoredFile, StoredPages } from '../launcher/site.ts';
 import { userOf } from '../process/process-list.ts';
 import type { Part } from '../state/page-writer.ts';
 import { accessOf, giveAccess } from './file-access.ts';
@@ -102,6 +102,10 @@ export class LocalFile implements DatabaseFile {
       for await (const piece of fs.createReadStream(this.path + end)) hash.update(piece);
     this.#hashed = { stamp, hash: hash.digest('hex') };
     return this.#hashed.hash;
+  }
+
+  costliestPaths(): PathCost[] {
+    return [];
   }
 
   foundFiles(): string[] {

@@ -21,13 +21,21 @@ export interface StoredPages extends StoredFile {
   rowsAfter(key: RowKey): PageRow[];
 }
 
+/** The share of one file of the application's folder in the replication. */
+export interface PathCost {
+  /** Relative to the folder. */
+  readonly path: string;
+  readonly batches: number;
+  readonly bytes: number;
+}
+
 export interface Site {
   readonly file: DatabaseFile;
   /** Starts the command on the file that is at the path, or on none. */
   start(): Promise<Application>;
 }
 
-/** Its calls come one at a time, and except for access() and reached() never while an application runs. */
+/** Its calls come one at a time, and except for access(), costliestPaths() and reached() never while an application runs. */
 export interface DatabaseFile {
   readonly path: string;
   /** The folder with the launcher's records and the files that it has moved. */
@@ -39,6 +47,8 @@ export interface DatabaseFile {
   hash(): Promise<string>;
   /** The paths of the files that were set aside, and are still there. */
   foundFiles(): string[];
+  /** At most five files that were in the most batches of the last minute or so, the most first. Empty on a standby. */
+  costliestPaths(): PathCost[];
   /** Moves the file into the launcher's folder, and returns its new path. `ready` makes it the start of the next copy, unless it is still in use. */
   move(as: 'ready' | 'original' | 'found'): string;
   /** Rule 17: puts a folder at the path. `cluster` is 0 while the cluster has no data. */

@@ -3,6 +3,7 @@
 import { differs } from '../../../core/members/auto-members.ts';
 import type { DriverReport } from '../../../core/replica/driver/driver-types.ts';
 import { HEALTH_METRIC, levelsOf } from '../../../shared/health/metric.ts';
+import { type Labels, MetricsText } from '../../../shared/health/metrics-text.ts';
 import type { Verdict } from '../../../shared/health/report.ts';
 import type { MethodStats, ServerStats } from '../../grpc/calls.ts';
 import { statusName } from '../../grpc/status.ts';
@@ -11,7 +12,6 @@ import { alarmName } from '../access/alarm-table.ts';
 import { hexId } from '../config/identity.ts';
 import { API_VERSION, CLUSTER_VERSION } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
-import { type Labels, MetricsText } from '../metrics/text.ts';
 
 export function metricsText(member: Member): string {
   const text = new MetricsText();

@@ -1,6 +1,7 @@
 // Formats the metrics of nodes in the OpenMetrics text format.
 
 import { HEALTH_METRIC, levelsOf } from '../../../shared/health/metric.ts';
+import { type Labels, MetricsText } from '../../../shared/health/metrics-text.ts';
 import type { ApplicationStatus } from '../../../shared/health/report.ts';
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import { type Definition, METRICS, SCHEDULE_METRICS } from '../observed/metrics.ts';
@@ -14,72 +15,60 @@ export const OPEN_METRICS_TYPE = 'application/openmetrics-text; version=1.0.0; c
 export function openMetrics<M extends AnyStateMachine>(
   ...nodes: readonly KontikiNode<M>[]
 ): string {
-  const own = nodes.map(node => ({ labels: `node="${node.id}"`, values: node.metrics() }));
+  const text = new MetricsText('openMetrics');
+  const own = nodes.map(node => ({ labels: { node: `${node.id}` }, values: node.metrics() }));
+  addFamilies(text, 'kontiki_node', METRICS, own);
+  const levels = nodes.flatMap(node =>
+    levelsOf('library', node.health().problems).map(([problem, level]): [Labels, number] => [
+      { node: `${node.id}`, problem },
+      level,
+    ]),
+  );
+  text.metric(HEALTH_METRIC.name, 'gauge', HEALTH_METRIC.help, levels);
   const schedules = nodes.flatMap(node =>
     node.scheduleMetrics().map(({ schedule, ...values }) => {
-      return { labels: `node="${node.id}",schedule=${quoted(schedule)}`, values };
+      return { labels: { node: `${node.id}`, schedule }, values };
     }),
   );
-  const { name, help } = HEALTH_METRIC;
-  const levels = nodes.flatMap(node =>
-    levelsOf('library', node.health().problems).map(
-      ([problem, level]) => `${name}{node="${node.id}",problem="${problem}"} ${level}`,
-    ),
-  );
-  const lines = [
-    ...families('kontiki_node', METRICS, own),
-    ...[`# TYPE ${name} gauge`, `# HELP ${name} ${help}`, ...levels],
-    ...(schedules.length > 0 ? families('kontiki_schedule', SCHEDULE_METRICS, schedules) : []),
-    ...nodes.flatMap(node => applicationLines(node.id, portOf(node)?.application?.status)),
-  ];
-  return `${[...lines, '# EOF'].join('\n')}\n`;
+  if (schedules.length > 0) addFamilies(text, 'kontiki_schedule', SCHEDULE_METRICS, schedules);
+  for (const node of nodes) {
+    // A process has at most one node with an application. The node of an older copy of the package has no port for it.
+    const status = portOf(node)?.application?.status;
+    if (status !== undefined) addApplication(text, `${node.id}`, status);
+  }
+  return text.toString();
 }
 
-/** A process has at most one node with an application. The node of an older copy of the package has no port for it. */
-function applicationLines(id: number, status: ApplicationStatus | undefined): string[] {
-  if (status === undefined) return [];
+function addApplication(text: MetricsText, node: string, status: ApplicationStatus): void {
   const { active, release, lastFailure: last } = status;
-  const gauge = (name: string, help: string, labels: Record<string, string>, value: number) => {
-    const pairs = Object.entries(labels).map(([label, text]) => `,${label}=${quoted(text)}`);
-    return [
-      `# TYPE ${name} gauge`,
-      `# HELP ${name} ${help}`,
-      `${name}{node="${id}"${pairs.join('')}} ${value}`,
-    ];
-  };
-  const serving = { active: active ?? '', release: release ?? '' };
-  const lines = gauge(
+  text.metric(
     'kontiki_application_serving',
+    'gauge',
     'Whether the application serves on some node.',
-    serving,
-    Number(active !== null),
+    [[{ node, active: active ?? '', release: release ?? '' }, Number(active !== null)]],
   );
-  if (last === null) return lines;
+  if (last === null) return;
   const failure = {
     failed_on: last.node,
     release: last.release,
     exit_code: `${last.exitCode ?? ''}`,
   };
-  const help = 'The time of the last failed start or run of the application.';
-  return [
-    ...lines,
-    ...gauge('kontiki_application_last_failure_timestamp_seconds', help, failure, last.at / 1000),
-  ];
+  text.metric(
+    'kontiki_application_last_failure_timestamp_seconds',
+    'gauge',
+    'The time of the last failed start or run of the application.',
+    [[{ node, ...failure }, last.at / 1000]],
+  );
 }
 
-function quoted(label: string): string {
-  return `"${label.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`;
-}
-
-function families(
+function addFamilies(
+  text: MetricsText,
   prefix: string,
   definitions: Readonly<Record<string, Definition>>,
-  series: readonly { readonly labels: string; readonly values: Readonly<Record<string, number>> }[],
-): string[] {
-  return Object.entries(definitions).flatMap(([key, [kind, name, help]]) => {
-    const family = `${prefix}_${name}`;
-    const sample = kind === 'counter' ? `${family}_total` : family;
-    const samples = series.map(({ labels, values }) => `${sample}{${labels}} ${values[key]}`);
-    return [`# TYPE ${family} ${kind}`, `# HELP ${family} ${help}`, ...samples];
-  });
+  series: readonly { readonly labels: Labels; readonly values: Readonly<Record<string, number>> }[],
+): void {
+  for (const [key, [kind, name, help]] of Object.entries(definitions)) {
+    const samples = series.map(({ labels, values }): [Labels, number] => [labels, values[key]!]);
+    text.metric(`${prefix}_${name}`, kind, help, samples);
+  }
 }

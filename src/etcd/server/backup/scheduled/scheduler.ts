@@ -7,11 +7,11 @@ import { every, pause, type Timer, waitAtMost } from '../../../../core/base/cloc
 import { messageOf } from '../../../../core/base/errors.ts';
 import type { WallClock } from '../../../../core/base/host.ts';
 import { isBackupDue } from '../../../../core/replica/backup-policy.ts';
+import { MetricsText } from '../../../../shared/health/metrics-text.ts';
 import type { BackupConfig } from '../../config/config.ts';
 import { type BackupRecord, encodeBackupRecord } from '../../formats/backup-record.ts';
 import type { Member } from '../../member/member.ts';
 import { MEMBER_TAG } from '../../member/members.ts';
-import { MetricsText } from '../../metrics/text.ts';
 import type { DataHost } from '../host.ts';
 import { type BackupJob, makeBackup } from './make-backup.ts';
 import { BackupPolicy, CLAIM_EXPIRY_MS, type Clocks, type Role } from './policy.ts';

@@ -61,6 +61,24 @@ export function removeMember(
   );
 }
 
+export function moveApplication(
+  context: CliContext,
+  flags: ConsoleFlags,
+  member: string,
+): Promise<void> {
+  return runConsoleCommand(context, flags, async (connection, { hasApplication }) => {
+    if (!hasApplication)
+      throw usageError(
+        'With --url, this command moves the application of kontiki run, and this console has none.',
+        ['for a server, use --endpoints; in a service, call node.transferLeadership()'],
+      );
+    const answer = await connection.admin('transfer-leader', { member });
+    const text = `the application serves on ${answer.name} ${answer.hasMoved ? 'now' : 'already'}`;
+    printDone(connection, { schema: 'kontiki.transfer-leader/1', ...answer }, text);
+    return ExitCode.OK;
+  });
+}
+
 export function keepMembers(
   context: CliContext,
   flags: ConsoleFlags,

@@ -2,7 +2,6 @@
 
 import { constants } from 'node:os';
 import { KontikiError, messageOf } from '../../core/base/errors.ts';
-import type { Logger } from '../../core/base/log.ts';
 import { plainValue } from '../../core/base/variables.ts';
 import type { RunOptions } from '../../library/run/run.ts';
 import { runApplication } from '../../library/run/run.ts';
@@ -15,9 +14,10 @@ import { CliError, reporting, usageError } from '../terminal/report.ts';
 import { printable } from '../terminal/table.ts';
 import { parsePort } from '../terminal/values.ts';
 import { ELECTION_MS_MIN, parseElectionTimeout } from './election-timeout.ts';
+import { type LogFlags, runLogger } from './run-log.ts';
 import { runUnderInit } from './under-init.ts';
 
-export interface RunFlags {
+export interface RunFlags extends LogFlags {
   readonly file: string;
   readonly ready: string;
   readonly port?: number;
@@ -46,11 +46,10 @@ const DUPLICATE_MS = 1000;
 
 export function run(this: CliContext, flags: RunFlags, ...command: string[]): Promise<void> {
   runUnderInit();
-  const { env, stderr } = this.process;
-  const print = (text: string): void => void stderr.write(`kontiki: ${text}\n`);
-  const logger: Logger = { info: print, warn: print, error: print };
+  const { env } = this.process;
   return reporting(this, async () => {
     const settings = settingsOf(flags, env);
+    const logger = runLogger(this.process, flags, name => variable(env, name));
     tuneCollector();
     const location = flags.backup ?? variable(env, 'KONTIKI_BACKUP');
     const opened = location === undefined ? undefined : await openStore(location, env);
@@ -133,7 +132,7 @@ function stopSignal(): AbortSignal {
       firstAt ??= performance.now();
       if (signal === 'SIGINT' && performance.now() - firstAt > DUPLICATE_MS)
         process.exit(128 + constants.signals[signal]);
-      stop.abort();
+      stop.abort(signal);
     });
   return stop.signal;
 }

@@ -4,7 +4,7 @@ import { buildCommand } from '@stricli/core';
 import { shellWord } from '../../core/base/shell-word.ts';
 import type { Member } from '../../etcd/api/cluster.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
-import { removeMember } from '../console/admin.ts';
+import { moveApplication, removeMember } from '../console/admin.ts';
 import { asksConsole, checkNoUrlFlags, type UrlFlags, urlFlags } from '../console/connection.ts';
 import { connect } from '../terminal/connect.ts';
 import type { CliContext } from '../terminal/context.ts';
@@ -119,8 +119,14 @@ async function remove(this: CliContext, flags: RemoveFlags, who: string): Promis
   });
 }
 
-async function transferLeader(this: CliContext, flags: ClientFlags, who: string): Promise<void> {
+async function transferLeader(
+  this: CliContext,
+  flags: ClientFlags & UrlFlags,
+  who: string,
+): Promise<void> {
+  if (asksConsole(flags)) return moveApplication(this, flags, who);
   await runClientCommand(this, flags, async session => {
+    checkNoUrlFlags(flags);
     const member = await find(session, who);
     const leader = await findLeader(session);
     if (leader.id === member.id) return done(session, member, 'leads already');
@@ -264,8 +270,12 @@ export const changeRoutes = {
   }),
 };
 
-export const transferCommand = buildCommand<ClientFlags, [string], CliContext>({
+export const transferCommand = buildCommand<ClientFlags & UrlFlags, [string], CliContext>({
   func: transferLeader,
-  parameters: memberOnly,
-  docs: { brief: 'Transfer leadership to another member' },
+  parameters: { ...memberOnly, flags: { ...clientFlags, ...urlFlags } },
+  docs: {
+    brief: 'Transfer leadership to another member',
+    fullDescription:
+      'With --url of any node of kontiki run, it moves the application to that member, and waits until it serves\nthere. Requests are held meanwhile.',
+  },
 });

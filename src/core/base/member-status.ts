@@ -1,6 +1,8 @@
 // The status that a member reports about itself to its peers. It is sent as JSON, so the property names
 // are a wire format: add optional ones, and rename none.
 
+import type { LauncherStatus } from './launcher-status.ts';
+
 export type MemberRole = 'leader' | 'follower' | 'candidate' | 'learner' | 'guest';
 
 /** A member's connection for sending to one peer. */
@@ -63,6 +65,8 @@ export interface ProcessStatus {
   readonly problems: readonly LocalProblem[];
   /** Only a node with SQLite has these. */
   readonly statements?: readonly StatementCost[];
+  /** Only under `kontiki run`, and absent before 0.13. */
+  readonly launcher?: LauncherStatus;
 }
 
 export interface MemberStatus extends ProcessStatus {
@@ -85,7 +89,10 @@ export interface MemberStatus extends ProcessStatus {
 export type StatusScope = 'cluster' | 'periodic' | 'none';
 
 /** The part of a status that arises outside the replica, and perhaps in another thread. */
-export type ServiceStatus = Pick<ProcessStatus, 'problems' | 'lastBackupAt' | 'statements'>;
+export type ServiceStatus = Pick<
+  ProcessStatus,
+  'problems' | 'lastBackupAt' | 'statements' | 'launcher'
+>;
 
 /** A status as another member has received it. */
 export interface ReceivedStatus {

@@ -74,6 +74,10 @@ export class LocalApplication implements Application {
     return new LocalApplication(parts, await freePort());
   }
 
+  get output(): string[] {
+    return this.#group.output;
+  }
+
   get suspendedMs(): number {
     return this.#group.suspendedMs;
   }

@@ -6,6 +6,7 @@
 
 import type { ClusterReport, Problem } from '../health/report.ts';
 
+export type * from '../health/application.ts';
 export type * from '../health/report.ts';
 
 /** Standard base64 of a key or value, which need not be text. */
@@ -65,6 +66,8 @@ export interface AdminCalls {
   sql: { args: { sql: string }; answer: SqlRows };
   /** Only under `kontiki run`, and only with its token. `file` is a path on the node, and so is `previous`. */
   replace: { args: { file: string }; answer: { previous: string | null } };
+  /** Only under `kontiki run`. It answers once the application serves on that member. */
+  'transfer-leader': { args: { member: string }; answer: MemberName & { hasMoved: boolean } };
 }
 
 /** An integer beyond 2^53 is given in decimal, and a BLOB in hexadecimal. */
@@ -113,6 +116,8 @@ export interface ApiFailure {
 export interface Session {
   readonly schema: 'kontiki.console/1';
   readonly kind: 'server' | 'library';
+  /** Set under `kontiki run`, whose jobs, locks and maps are only Kontiki's own. */
+  readonly hasApplication?: true;
   /** The name of the member that answers. */
   readonly member: string;
   /** The reads that this console has. */

@@ -106,6 +106,7 @@ export const ADMIN_PARAMETERS: ParameterTable<AdminCalls> = {
   repair: { keep: TEXT },
   sql: { sql: text(SQL_LENGTH_MAX) },
   replace: { file: TEXT },
+  'transfer-leader': { member: TEXT },
 };
 
 /** Ignores unknown arguments, which a newer page or command line may send. */

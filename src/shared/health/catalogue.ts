@@ -14,6 +14,8 @@ export interface ProblemContext {
   readonly kind: 'server' | 'library';
   /** Without it, a library's advice has only the steps for all kinds of nodes. */
   readonly nodes?: NodeKind;
+  /** The nodes are those of `kontiki run`, whose operator has flags and no options. */
+  readonly hasApplication?: boolean;
   /** The console's URL, or a server's comma-separated endpoints. Without it, a library's commands say `--url URL`. */
   readonly target?: string;
   /** Further options for a server's commands, quoted and with a leading space. */
@@ -52,6 +54,8 @@ interface Entry {
   /** The steps that follow a library's advice, for each kind of node. */
   readonly steps?: Readonly<Record<NodeKind, string>>;
   readonly command?: ByKind<Command>;
+  /** Replaces these parts under `kontiki run`. */
+  readonly underRun?: { readonly advice: string; readonly impact?: Impact };
 }
 
 const REPAIR_STEP =
@@ -213,6 +217,10 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       library:
         'Look for a blocked event loop, CPU throttling and packet loss. Give the node its own thread, or raise electionMs.',
     },
+    underRun: {
+      advice:
+        'Look for slow disks, CPU throttling and packet loss. On slow machines, raise --election-timeout on all nodes.',
+    },
   },
   DISK_STALLED: {
     severity: 'critical',
@@ -229,6 +237,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
         "Read the leader's log. An entry that reads or deletes very many keys takes long, and writes continue when it is applied.",
       library: 'Check whether apply(), snapshot() or a blocked event loop holds up the leader.',
     },
+    underRun: { advice: "Check the nodes' disks and CPU, and the network between them." },
     command: plain('kontiki status'),
   },
   DATABASE_FULL: {
@@ -313,6 +322,11 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
         'Check that all nodes share one store, and that it is reachable and has room. Saving is retried automatically.',
     },
     command: { server: plain('kontiki snapshot save backup.db'), library: none },
+    underRun: {
+      impact: 'degraded',
+      advice:
+        'Check that all nodes have the same KONTIKI_BACKUP, and that this bucket or directory is reachable, accepts their credentials and has room. Saving is retried automatically.',
+    },
   },
   RESTORE_IGNORED: {
     severity: 'warning',
@@ -506,7 +520,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     impact: 'impaired',
     meaning: 'The application of `kontiki run` serves on no node, so its requests wait.',
     advice:
-      "That is normal during a start or a failover. Otherwise the command shows the last failed start, and that node's log has the application's output.",
+      "If it does not serve again soon, read what its start answers, and why earlier starts have failed. The command shows both, with the application's last output.",
     command: plain('kontiki status'),
   },
   RELEASE_FAILED: {
@@ -535,6 +549,14 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       "The node has found a database at the path of --file that is not the cluster's, or that another process still used, and has moved it.",
     advice:
       'If that file has the data that you want, load it with `kontiki replace`. Then delete it, or move it elsewhere.',
+  },
+  FILE_SLOWS_ANSWERS: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      'This file of the application is in most replicated batches. An answer waits until all earlier changes are replicated, so the file slows the answers.',
+    advice:
+      'If it is a log or a cache, restart each node with --ignore for it, or let the application write it elsewhere. An ignored file is neither replicated nor backed up, so do not ignore data.',
   },
   PORT_BLOCKED: {
     only: 'library',

@@ -24,6 +24,8 @@ export interface Counters {
   readonly timedWrites: number;
   readonly timedWritesMs: number;
   readonly leaderChanges: number;
+  /** Those of `leaderChanges` that are no sign of trouble. */
+  readonly plannedChanges?: number;
 }
 
 type MonitorClock = Pick<Clock, 'now' | 'wall' | 'after'>;
@@ -105,13 +107,14 @@ export class ClusterMonitor {
     const before = this.#previous;
     const current = { atMs: this.#clock.now(), counters: this.#options.counters() };
     const rise = (name: keyof Counters) =>
-      Math.max(0, current.counters[name] - before.counters[name]);
+      Math.max(0, (current.counters[name] ?? 0) - (before.counters[name] ?? 0));
     const timed = rise('timedWrites');
     const sample: Sample = {
       at: Math.round(wallOf(this.#clock)),
       writesPerSecond: rounded((1000 * rise('writes')) / Math.max(1, current.atMs - before.atMs)),
       latencyMs: timed === 0 ? null : rounded(rise('timedWritesMs') / timed),
       leaderChanges: rise('leaderChanges'),
+      ...(rise('plannedChanges') > 0 && { plannedChanges: rise('plannedChanges') }),
     };
     this.#samples = [...this.#samples.slice(1 - SAMPLES_MAX), sample];
     this.#previous = current;

@@ -22,7 +22,11 @@ export function makeProblem(
   name: ProblemName,
   facts: ProblemFacts = {},
 ): Problem {
-  const entry = facts.count === undefined ? CATALOGUE[name] : { ...CATALOGUE[name], ...JOB_GROUP };
+  const entry = {
+    ...CATALOGUE[name],
+    ...(context.hasApplication && CATALOGUE[name].underRun),
+    ...(facts.count !== undefined && JOB_GROUP),
+  };
   const { severity, impact = 'none', meaning, advice, command = () => null } = entry;
   const { kind, nodes } = context;
   const steps = nodes && entry.steps ? ` ${entry.steps[nodes]}` : '';

@@ -6,6 +6,7 @@ import type {
   MemberRole,
   StatementCost,
 } from '../../core/base/member-status.ts';
+import type { ApplicationStatus } from './application.ts';
 
 export type ProblemName =
   | 'NO_QUORUM'
@@ -54,6 +55,7 @@ export type ProblemName =
   | 'RELEASE_FAILED'
   | 'ROLLOUT_UNFINISHED'
   | 'FILE_SET_ASIDE'
+  | 'FILE_SLOWS_ANSWERS'
   | 'PORT_BLOCKED'
   | 'SIZE_MISMATCH'
   | 'JOB_FAILING'
@@ -120,33 +122,6 @@ export interface ClusterReport extends Verdict {
   readonly now: number;
 }
 
-export interface ApplicationStatus {
-  /** The name of the node on which the application serves; null while it does not. */
-  readonly active: string | null;
-  /** The `--release` that serves or has served last. Empty without that flag, and null if none has served. */
-  readonly release: string | null;
-  /** The reason why it does not serve, in English; null while it does. */
-  readonly waitsFor: string | null;
-  readonly lastFailure: FailedStart | null;
-}
-
-/** The status as a launcher gives it to the verdict. */
-export interface ApplicationFacts extends ApplicationStatus {
-  /** The ids of the members whose release may run. Missing if that holds for all. */
-  readonly runsOn?: readonly number[];
-}
-
-/** A start that has failed, or a run that has ended by itself. `kontiki run` stores it as JSON. */
-export interface FailedStart {
-  readonly node: string;
-  readonly release: string;
-  /** Null if the command has not exited with a code. */
-  readonly exitCode: number | null;
-  readonly reason: string;
-  /** In milliseconds since 1970. */
-  readonly at: number;
-}
-
 export interface MemberRow {
   readonly id: string;
   readonly name: string;
@@ -179,4 +154,6 @@ export interface Sample {
   /** The mean duration of the writes that this member has served; null if there were none. */
   readonly latencyMs: number | null;
   readonly leaderChanges: number;
+  /** Those that follow from a deploy or a move under `kontiki run`. Missing if there are none. */
+  readonly plannedChanges?: number;
 }

@@ -623,6 +623,15 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'file access': [
     JSON.stringify({ access: { mode: 0o600, uid: 1, gid: 2 } } satisfies Partial<Roster>),
   ],
+  'roster history': [
+    JSON.stringify({
+      stop: { epoch: 1, reason: 'r' },
+      failures: [
+        { node: 'n', release: 'v', exitCode: 2, reason: 'r', at: 3, count: 4, hasServed: true },
+      ],
+      launchers: { 5: { release: 'v', hasBackups: false, proven: null, isChosen: true } },
+    } satisfies Partial<Roster>),
+  ],
 };
 
 async function journalResults(): Promise<Uint8Array[]> {

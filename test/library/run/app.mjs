@@ -14,7 +14,10 @@ db.exec(SET_UP ?? '');
 db.exec(`CREATE TABLE IF NOT EXISTS counters (name TEXT PRIMARY KEY, value INTEGER);
   CREATE TABLE IF NOT EXISTS notes (text)`);
 db.exec(MIGRATION ?? '');
-if (IS_BROKEN) process.exit(3);
+if (IS_BROKEN) {
+  console.error(process.env.LAST_WORDS ?? 'no table');
+  process.exit(3);
+}
 await pause(Number(BOOT_MS ?? 0));
 
 let isHung = false;

@@ -114,12 +114,12 @@ describe('three launchers', { timeout: 180_000 }, () => {
       .poll(async () => (await active.admin(['status', '-o', 'table'])).out)
       .toMatch(
         new RegExp(
-          `Application: active on ${active.name}, release v1\nLast failure: .* on ${failedOn}, release v"2: .* code 3\n.*RELEASE_FAILED`,
+          `Application: active on ${active.name}, release v1, for .*\nLast failure: .* on ${failedOn}, release v"2: .* code 3\n  . no table\n.*no: its release has failed.*RELEASE_FAILED`,
           's',
         ),
       );
     expect((await standby.admin(['status'])).out).toContain(
-      `active=${active.name}\trelease=v1\tfailed-on=${failedOn}\texit-code=3`,
+      `active=${active.name}\trelease=v1\tfailed-on=${failedOn}\texit-code=3\tfailure=v"2: the application has exited with code 3\t`,
     );
     const metrics = await (await fetch(`http://127.0.0.1:${standby.adminPort}/metrics`)).text();
     expect(metrics).toContain(`active="${active.name}",release="v1"} 1`);

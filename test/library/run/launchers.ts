@@ -93,6 +93,7 @@ export class Member {
       ...process.env,
       ...{ DB: this.file, STARTS: join(folder, 'starts'), KONTIKI_ONE_MACHINE: 'true' },
       ...{ KONTIKI_ADMIN_PORT: `${this.adminPort}`, KONTIKI_SQL_TOKEN: TOKEN, HOST: '127.0.0.1' },
+      KONTIKI_LOG_FORMAT: 'console',
       ...(members.length > 1 && { KONTIKI_PEERS: peers, KONTIKI_ADDRESS: this.name }),
       ...(members.length > 1 && { KONTIKI_RELEASE: 'first' }),
       ...{ ...defaults(this).env, ...given.env },

@@ -74,6 +74,7 @@ export class ModelSite implements Site, DatabaseFile {
   readonly path = 'data.db';
   readonly folder = 'data.db.kontiki';
   lacksRoom: string | null = null;
+  paths: PathCost[] = [];
   application: ModelApplication | null = null;
   /** The launcher's process has been killed, so what is left of its work has no effect. */
   isDead = false;
@@ -114,7 +115,7 @@ export class ModelSite implements Site, DatabaseFile {
   }
 
   costliestPaths(): PathCost[] {
-    return [];
+    return this.paths;
   }
 
   foundFiles(): string[] {
@@ -185,6 +186,7 @@ export class ModelApplication implements Application {
   readonly host = 'loopback';
   readonly port = 0;
   readonly exited: Promise<Exit>;
+  output: string[] = [];
   suspendedMs = 0;
   isRunning = true;
   isHung = false;
@@ -208,6 +210,7 @@ export class ModelApplication implements Application {
     this.#world = world;
     this.exited = new Promise(resolve => (this.#exit = resolve));
     disk.file ??= { image: [0], isOwn: true };
+    this.output.push(`output of ${release}`);
     const before = this.image;
     // A migration passes through states that no other start may see.
     disk.file.image = [DROPPED];

@@ -394,6 +394,25 @@ describe('the proxy', () => {
     expect((await held).status).toBe(503);
   });
 
+  test('counts each request once, and the wait of its answer on the active node', async () => {
+    const { active, standby, remote } = await setUp();
+    await send(standby.port, { path: '/_kontiki/live' });
+    standby.router.route = null;
+    const held = send(standby.port);
+    await expect.poll(() => [standby.proxy.counts.held, standby.proxy.waiting]).toEqual([1, 1]);
+    standby.router.route = remote;
+    await held;
+    expect(standby.proxy.counts).toMatchObject({ requests: 1, held: 1, answers: 0, waitMs: 0 });
+    expect(active.proxy.counts).toMatchObject({ requests: 0, held: 0, answers: 1 });
+
+    active.router.route = null;
+    const refused = send(active.port);
+    await expect.poll(() => active.proxy.waiting).toBe(1);
+    await active.proxy.close(0);
+    await refused;
+    expect(active.proxy.counts).toMatchObject({ requests: 1, refused: 1, failed: 0 });
+  });
+
   test('rule 12: a request that is forwarded just as the active node stops goes to the successor', async () => {
     const { active, standby, local } = await setUp();
     await send(standby.port);
@@ -654,6 +673,7 @@ describe('the proxy', () => {
     ])
       raw(standby.port, bytes);
     expect((await send(active.port)).status).toBe(502);
+    expect(active.proxy.counts.failed).toBeGreaterThan(0);
     expect((await send(standby.port, { path: '/_kontiki/live' })).status).toBe(200);
   });
 });

@@ -1,6 +1,7 @@
 // Real launchers on real nodes in virtual time, with a model of their machines and of the proxy.
 
 import { pause } from '../../../src/core/base/clock.ts';
+import { NO_REQUESTS } from '../../../src/core/base/launcher-status.ts';
 import { DevCluster } from '../../../src/library/node/dev/dev-cluster.ts';
 import { systemSurroundings } from '../../../src/library/node/open/system-surroundings.ts';
 import { portOf } from '../../../src/library/node/runtime/application-port.ts';
@@ -45,6 +46,9 @@ export class VirtualLaunchers implements World {
   readonly cluster: DevCluster<SqliteDatabase>;
   /** For the launchers that start from now on. */
   electionMs = 1000;
+  startMs = START_MS;
+  /** Every proxy has these. */
+  readonly counts = { ...NO_REQUESTS };
   isPortBlocked = (_from: number, _to: number) => false;
   #calls = 0;
 
@@ -106,7 +110,7 @@ export class VirtualLaunchers implements World {
       host: '',
       port: id,
       electionMs: this.electionMs,
-      startMs: START_MS,
+      startMs: this.startMs,
       stopMs: STOP_MS,
       newKey,
     };
@@ -115,7 +119,8 @@ export class VirtualLaunchers implements World {
       const isOpen = this.machines[port - 1]!.process !== null && !this.isPortBlocked(id, port);
       return isOpen ? null : 'refused';
     };
-    const launcher = new Launcher({ node, site, settings, probe });
+    const gauges = { counts: this.counts, waiting: 0, freeBytes: 2 ** 30 };
+    const launcher = new Launcher({ node, site, settings, probe, gauges });
     portOf(node).application = launcher;
     Object.assign(machine, { release, process: { launcher, site } });
   }

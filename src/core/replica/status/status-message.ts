@@ -3,6 +3,13 @@
 
 import { jsonCodec } from '../../base/json-codec.ts';
 import type {
+  FailureOutput,
+  LauncherStatus,
+  PathCost,
+  StartProgress,
+  Traffic,
+} from '../../base/launcher-status.ts';
+import type {
   LinkStatus,
   MemberStatus,
   ReceivedStatus,
@@ -72,6 +79,35 @@ const isCost = shape<StatementCost>({
   maxMs: isNumber,
 });
 
+const isLauncher = shape<LauncherStatus>({
+  unready: orNull(isText),
+  freeBytes: orNull(isNumber),
+  lacksRoom: value => typeof value === 'boolean',
+  start: orNull(
+    shape<StartProgress>({
+      step: isText,
+      since: isNumber,
+      limitMs: isNumber,
+      answer: orNull(shape({ status: orNull(isNumber), text: isText })),
+      output: listOf(isText),
+    }),
+  ),
+  servesSince: orNull(isNumber),
+  outputs: listOf(shape<FailureOutput>({ node: isText, at: isNumber, lines: listOf(isText) })),
+  traffic: shape<Traffic>({
+    requests: isNumber,
+    held: isNumber,
+    refused: isNumber,
+    failed: isNumber,
+    answers: isNumber,
+    waitMs: isNumber,
+    waiting: isNumber,
+    batches: isNumber,
+    paths: listOf(shape<PathCost>({ path: isText, batches: isNumber, bytes: isNumber })),
+  }),
+  lastSegmentAt: orNull(isNumber),
+});
+
 const isStatus = shape<MemberStatus>({
   id: isNumber,
   role: oneOf('leader', 'follower', 'candidate', 'learner', 'guest'),
@@ -91,6 +127,7 @@ const isStatus = shape<MemberStatus>({
   lastBackupAt: orNull(isNumber),
   problems: listOf(shape({ name: isText, detail: isText })),
   statements: value => listOf(isCost)(value ?? []),
+  launcher: value => value === undefined || isLauncher(value),
 });
 
 const isReceivedStatus = shape<ReceivedStatus>({

@@ -79,7 +79,7 @@ function failureOf(error: unknown): unknown {
   return error instanceof KontikiError ? apiErrorOf(error) : error;
 }
 
-function memberOf({ inspector }: Node, given: string): MemberName {
+export function memberOf({ inspector }: Pick<Node, 'inspector'>, given: string): MemberName {
   const { members } = inspector.clusterReport();
   const [found, other] = members.filter(({ id, name }) => id === given || name === given);
   if (found !== undefined && other === undefined) return { id: found.id, name: found.name };

@@ -19,10 +19,12 @@ const ROWS_MAX = 1000;
 export class NodeSource {
   readonly admin: ReturnType<typeof adminCalls>;
   readonly #node: KontikiNode<AnyStateMachine>;
+  readonly #hasApplication: boolean;
   readonly #maps: MapView;
   readonly #cluster: ClusterView;
 
-  constructor(node: KontikiNode<AnyStateMachine>) {
+  constructor(node: KontikiNode<AnyStateMachine>, hasApplication = false) {
+    this.#hasApplication = hasApplication;
     this.#node = node;
     this.admin = adminCalls(node);
     this.#maps = new MapView(node);
@@ -39,6 +41,7 @@ export class NodeSource {
       session: () => ({
         schema: 'kontiki.console/1',
         kind: 'library',
+        ...(this.#hasApplication && { hasApplication: true }),
         member: node.name,
         reads: Object.keys(reads) as (keyof Reads)[],
         canAct,

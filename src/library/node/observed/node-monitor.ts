@@ -15,7 +15,7 @@ import type { JobProblem } from '../../../shared/coordination/schedules/job-prob
 import type { ClusterFacts, KnownMember } from '../../../shared/health/cluster-report.ts';
 import { ClusterMonitor, type Counters, SAMPLE_MS } from '../../../shared/health/monitor.ts';
 import { makeProblem } from '../../../shared/health/problems.ts';
-import type { ApplicationFacts } from '../../../shared/health/report.ts';
+import type { ApplicationReporter } from './application-reporter.ts';
 import { groupedProblems } from './job-groups.ts';
 import type { Meter } from './meter.ts';
 
@@ -29,7 +29,7 @@ export interface MonitorParts {
   jobProblems(): readonly JobProblem[];
   serviceStatus(): ServiceStatus;
   /** Undefined unless the node belongs to `kontiki run`. */
-  application(): ApplicationFacts | undefined;
+  application(): ApplicationReporter | undefined;
 }
 
 /** The monitor checks at each sample, so a longer gap is a pause of the process. */
@@ -41,6 +41,8 @@ export class NodeMonitor {
   #commitIndex = 0;
   #writes = 0;
   #leaderChanges = 0;
+  #plannedChanges = 0;
+  #lastLeader: NodeId = 0;
   #hungRuns: ReadonlySet<string> = new Set();
   #checkedAt: number;
   #resumedAt = Number.NEGATIVE_INFINITY;
@@ -64,12 +66,18 @@ export class NodeMonitor {
 
   /** The node's metric also counts each loss of the leader, so an election would count twice. */
   leaderChanged(leader: NodeId): void {
-    if (leader !== 0) this.#leaderChanges += 1;
+    if (leader === 0) return;
+    this.#leaderChanges += 1;
+    if (this.#parts.application()?.isPlanned(this.#lastLeader, leader)) this.#plannedChanges += 1;
+    this.#lastLeader = leader;
   }
 
   #facts(scope: StatusScope): ClusterFacts {
     const { name, replica, serviceStatus } = this.#parts;
-    const [own, ...others] = replica.statuses.all(scope, serviceStatus());
+    const application = this.#parts.application();
+    const service = withLauncher(serviceStatus(), application);
+    const [own, ...others] = replica.statuses.all(scope, service);
+    application?.heard(others);
     const isSilent = own === undefined;
     // A client's replica does not know the node's name.
     const status = isSilent ? this.#silentStatus() : { ...own.status, name };
@@ -78,6 +86,7 @@ export class NodeMonitor {
     const context = {
       kind: 'library',
       nodes: replica.kind === 'disk' ? withDisk : 'instances',
+      hasApplication: application !== undefined,
     } as const;
     const detail = replica.membership.declared?.lastingMismatch ?? null;
     const mismatch = detail === null ? [] : [makeProblem(context, 'SIZE_MISMATCH', { detail })];
@@ -86,7 +95,7 @@ export class NodeMonitor {
       // Asking a silent thread for the members would block this one.
       ...withDistinctNames(isSilent ? [] : this.#members(), statuses),
       problems: [...mismatch, ...groupedProblems(this.#jobProblems(status))],
-      application: this.#parts.application(),
+      application: application?.facts,
       formatId: String,
     };
   }
@@ -130,12 +139,15 @@ export class NodeMonitor {
     const index = Math.max(0, ...statuses.map(({ status }) => status.commitIndex));
     if (this.#commitIndex > 0) this.#writes += Math.max(0, index - this.#commitIndex);
     this.#commitIndex = index;
-    const { count, ms } = meter.internalProposals;
+    const application = this.#parts.application();
+    // The launchers renew their election several times a second, which is no write of the application.
+    const { count, ms } = application ? { count: 0, ms: 0 } : meter.internalProposals;
     return {
-      writes: this.#writes,
+      writes: application?.totals.batches ?? this.#writes,
       timedWrites: meter.proposals + count,
       timedWritesMs: 1000 * meter.proposalSeconds + ms,
       leaderChanges: this.#leaderChanges,
+      plannedChanges: this.#plannedChanges,
     };
   }
 
@@ -151,6 +163,17 @@ export class NodeMonitor {
     const problems = [{ name: 'MEMBER_STOPPED', detail: error?.message ?? reason }];
     return { id, name, version: VERSION, ...process, ...raft, ...disk, links: [], problems };
   }
+}
+
+/** A peer may ask seconds after this call, and then gets the launcher's status of that moment. */
+function withLauncher(service: ServiceStatus, application?: ApplicationReporter): ServiceStatus {
+  if (application === undefined) return service;
+  return {
+    ...service,
+    get launcher() {
+      return application.status;
+    },
+  };
 }
 
 /** Processes on one machine have the same default name. Each of them gets its port, or else its id, as a suffix. */

@@ -7,14 +7,14 @@ import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
 import type { Propose } from '../../../shared/coordination/host.ts';
 import { ELECTION_PREFIX, requestInfo } from '../../../shared/coordination/locks/lock-list.ts';
 import type { LockTable, QueuedRequest } from '../../../shared/coordination/locks/lock-table.ts';
-import type { ApplicationFacts } from '../../../shared/health/report.ts';
+import type { ApplicationReporter } from '../observed/application-reporter.ts';
 
 export interface Candidate extends Readonly<QueuedRequest> {
   readonly node: NodeId;
 }
 
 export interface HostedApplication {
-  readonly status: ApplicationFacts;
+  readonly reporter: ApplicationReporter;
   /** The problems of this node's launcher. */
   readonly problems: readonly LocalProblem[];
   /** The launcher's election while no other node could win it, and otherwise null. */

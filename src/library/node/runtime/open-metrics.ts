@@ -1,9 +1,10 @@
 // Formats the metrics of nodes in the OpenMetrics text format.
 
+import type { ApplicationStatus } from '../../../shared/health/application.ts';
 import { HEALTH_METRIC, levelsOf } from '../../../shared/health/metric.ts';
 import { type Labels, MetricsText } from '../../../shared/health/metrics-text.ts';
-import type { ApplicationStatus } from '../../../shared/health/report.ts';
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
+import { APPLICATION_METRICS } from '../observed/application-reporter.ts';
 import { type Definition, METRICS, SCHEDULE_METRICS } from '../observed/metrics.ts';
 import { portOf } from './application-port.ts';
 import type { KontikiNode } from './node.ts';
@@ -33,12 +34,17 @@ export function openMetrics<M extends AnyStateMachine>(
   if (schedules.length > 0) addFamilies(text, 'kontiki_schedule', SCHEDULE_METRICS, schedules);
   for (const node of nodes) {
     // A process has at most one node with an application. The node of an older copy of the package has no port for it.
-    const status = portOf(node)?.application?.status;
-    if (status !== undefined) addApplication(text, `${node.id}`, status);
+    const totals = portOf(node)?.application?.reporter.totals;
+    if (totals === undefined) continue;
+    const values = { ...totals, waitSeconds: totals.waitMs / 1000 };
+    const series = [{ labels: { node: `${node.id}` }, values }];
+    addFamilies(text, 'kontiki_application', APPLICATION_METRICS, series);
+    addApplication(text, `${node.id}`, node.inspector.clusterReport().application!);
   }
   return text.toString();
 }
 
+/** The metrics need no secret, so they get no reason, output or path. */
 function addApplication(text: MetricsText, node: string, status: ApplicationStatus): void {
   const { active, release, lastFailure: last } = status;
   text.metric(

@@ -2,7 +2,11 @@
 // are a format. The numbers of rules are those of docs/internals/run.md.
 
 import type { NodeId } from '../../../core/raft/types.ts';
-import type { FailedStart } from '../../../shared/health/report.ts';
+import type { FailedStart, ReleaseFailure } from '../../../shared/health/application.ts';
+
+/** From this cluster format on, the roster has `failures`, `stop` and `isChosen`. */
+export const HISTORY_FORMAT = 13;
+const FAILED_RELEASES_MAX = 5;
 
 /** What a member of a cluster without data has at the path of the file. */
 export type Offer =
@@ -26,6 +30,8 @@ export interface LauncherRecord {
   readonly hasFailed?: true;
   /** An operator has given it a file that replaces the database. */
   readonly replaces?: true;
+  /** An operator has asked it to run the application. The next start that serves, or its own failure, ends that. */
+  readonly isChosen?: true;
   readonly offer?: Offer | undefined;
   /** Absent before cluster format 13, like `unreached`. */
   readonly address?: Address;
@@ -54,7 +60,11 @@ export interface Roster {
   readonly deployed?: string;
   /** It counts only while its epoch holds the election. */
   readonly serving: Serving | null;
+  /** The reason for the last orderly end of an epoch. */
+  readonly stop?: { readonly epoch: number; readonly reason: string };
   readonly failure: FailedStart | null;
+  /** The last failure of each release, the newest first. */
+  readonly failures?: readonly ReleaseFailure[];
   /** The hash of the file with which the cluster began. */
   readonly seed: string | null;
   /** As the active node has last seen it. Absent before cluster format 13. */
@@ -113,6 +123,10 @@ export function replacing(id: NodeId, isWanted: boolean): RosterChange {
   );
 }
 
+export function choosing(id: NodeId, isChosen: boolean): RosterChange {
+  return withLauncher(id, ({ isChosen: _, ...own }) => (isChosen ? { ...own, isChosen } : own));
+}
+
 export function seeded(hash: string): RosterChange {
   return roster => ({ ...roster, seed: hash });
 }
@@ -123,22 +137,43 @@ export function withAccess(access: FileAccess | undefined, change: RosterChange)
 
 export function served(serving: Serving, release: string): RosterChange {
   return roster => {
-    const launchers = Object.entries(roster.launchers).map(([id, launcher]) => {
-      const { hasFailed: _, ...rest } = launcher;
-      return [id, launcher.release === release ? { ...rest, proven: release } : launcher];
-    });
+    const launchers = Object.entries(roster.launchers).map(
+      ([id, { isChosen: _ended, ...launcher }]) => {
+        const { hasFailed: _, ...rest } = launcher;
+        return [id, launcher.release === release ? { ...rest, proven: release } : launcher];
+      },
+    );
     return { ...roster, serving, release, launchers: Object.fromEntries(launchers) };
   };
 }
 
-export function stoppedServing(epoch: number): RosterChange {
-  return roster => (roster.serving?.epoch === epoch ? { ...roster, serving: null } : roster);
+export function stoppedServing(epoch: number, reason: string | null): RosterChange {
+  const stop = reason !== null && { stop: { epoch, reason } };
+  return roster =>
+    roster.serving?.epoch === epoch ? { ...roster, serving: null, ...stop } : roster;
 }
 
 /** @param isOnTrial The release is new, and has not served for long. Its node is then no longer ready, which stops a rollout. */
 export function failed(id: NodeId, failure: FailedStart, isOnTrial: boolean): RosterChange {
   const mark = withLauncher(id, own => ({ ...own, proven: null, hasFailed: true }));
-  return roster => ({ ...(isOnTrial ? mark(roster) : roster), failure });
+  return roster => ({ ...choosing(id, false)(isOnTrial ? mark(roster) : roster), failure });
+}
+
+/** Adds to the history what `change` records as the last failure. It counts once, also if the change is repeated. */
+export function withHistory(hasServed: boolean, change: RosterChange): RosterChange {
+  return roster => {
+    const [changed, earlier] = [change(roster), failuresOf(roster)];
+    const failure = changed.failure!;
+    const same = earlier.find(({ release }) => release === failure.release);
+    const isRepeated = same?.at === failure.at && same.node === failure.node;
+    const count = (same?.count ?? 0) + Number(!isRepeated);
+    const failures = [{ ...failure, count, hasServed }, ...earlier.filter(one => one !== same)];
+    return { ...changed, failures: failures.slice(0, FAILED_RELEASES_MAX) };
+  };
+}
+
+export function failuresOf({ failures, failure }: Roster): readonly ReleaseFailure[] {
+  return failures ?? (failure === null ? [] : [{ ...failure, count: 1 }]);
 }
 
 function withLauncher(id: NodeId, change: (own: LauncherRecord) => LauncherRecord): RosterChange {

@@ -1,14 +1,16 @@
 // One run of the application on this node, from the claim of the file to the replication of its last pages.
 
 import { onAbort } from '../../../core/base/abort.ts';
-import { type Clock, every, waitAtMost } from '../../../core/base/clock.ts';
+import { type Clock, every, waitAtMost, wallOf } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
+import type { StartProgress } from '../../../core/base/launcher-status.ts';
 import type { Log } from '../../../core/base/log.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
 import { portOf } from '../../node/runtime/application-port.ts';
 import type { Pointer } from '../../sqlite/import-export/page-tables.ts';
 import {
   type FileAccess,
+  HISTORY_FORMAT,
   type Serving,
   served,
   stoppedServing,
@@ -19,7 +21,8 @@ import type { RunNode, RunState } from '../state/run-state.ts';
 import { Gate } from './gate.ts';
 import { OpenRequests } from './open-requests.ts';
 import type { LocalRoute } from './route.ts';
-import type { Application, DatabaseFile, Exit, Site, StoredPages } from './site.ts';
+import { withRelease } from './serving-log.ts';
+import type { Application, DatabaseFile, Exit, Site, StoredPages, Unready } from './site.ts';
 
 export const ELECTION = 'application';
 
@@ -61,7 +64,8 @@ export interface Outcome {
 
 const FILE_ACCESS_FORMAT = 13;
 const POLL_MS = 50;
-const PROGRESS_MS = 10_000;
+/** A start that is not ready is logged after this time. The pause then grows, unless the ready path answers otherwise. */
+const PROGRESS = { firstMs: 10_000, growth: 6 };
 /** The probes count against an application's rate limit, which is often 100 requests in 15 minutes. */
 const PROBE_EVERY_MS = 10_000;
 /** Once a starting application listens, each pause is this share of the time since then. */
@@ -81,6 +85,8 @@ class Stopped extends Error {}
 export class Epoch {
   /** Set while it takes requests. */
   route: LocalRoute | null = null;
+  /** In milliseconds since 1970. */
+  servesSince: number | null = null;
   readonly #parts: EpochParts;
   readonly #lock: Lock;
   /** Closes the gate for good, and kills the application. */
@@ -90,10 +96,23 @@ export class Epoch {
   #application: Application | null = null;
   #exit: Exit | null = null;
   #servesSince: number | null = null;
+  #progress: Omit<StartProgress, 'output'>;
+  #stopReason: string | null = null;
 
   constructor(parts: EpochParts, lock: Lock) {
     this.#parts = parts;
     this.#lock = lock;
+    const since = Math.floor(wallOf(parts.clock));
+    this.#progress = { step: 'preparing', since, limitMs: parts.settings.startMs, answer: null };
+  }
+
+  get output(): readonly string[] {
+    return this.#application?.output ?? [];
+  }
+
+  /** Null once it has served. */
+  get progress(): StartProgress | null {
+    return this.#servesSince === null ? { ...this.#progress, output: this.output } : null;
   }
 
   /** Null if it has never served. */
@@ -101,8 +120,17 @@ export class Epoch {
     return this.#servesSince === null ? null : this.#parts.clock.now() - this.#servesSince;
   }
 
-  /** A start ends at once, because it leaves no trace. */
-  stop(): void {
+  /**
+   * A start ends at once, because it leaves no trace.
+   * @param why Completes "it stops, because ...". The other nodes log it too.
+   */
+  stop(why: string): void {
+    const isNew = this.#stopReason === null && !this.#ended.signal.aborted;
+    this.#stopReason ??= why;
+    const what =
+      this.#servesSince === null ? "the application's start ends" : 'the application stops';
+    if (isNew && this.#exit === null)
+      this.#parts.log('info', `${what} on this node, because ${why}`);
     this.#stopping.abort();
     if (this.#servesSince === null) this.#ended.abort(new Stopped());
   }
@@ -170,7 +198,9 @@ export class Epoch {
     const serving: Serving = { epoch, node: node.id, host, port, key: settings.newKey() };
     await gate.open(withAccess(accessToRecord(node, site.file), served(serving, release)));
     this.#servesSince = clock.now();
-    log('info', `the application serves on this node, after ${secondsSince(clock, begunAt)}`);
+    this.servesSince = Math.floor(wallOf(clock));
+    const after = secondsSince(clock, begunAt);
+    log('info', `the application serves on this node${withRelease(release)}, after ${after}`);
     const address = { host: application.host, port: application.port };
     return { ...serving, ...address, gate, requests: new OpenRequests() };
   }
@@ -178,20 +208,29 @@ export class Epoch {
   #exited(exit: Exit): void {
     if (this.#stopping.signal.aborted || this.#ended.signal.aborted) return;
     this.#exit = exit;
-    this.stop();
+    this.stop(`it ${exit.text}`);
   }
 
   /** Rule 3. */
   async #untilReady(application: Application, limitMs: number, limit: string): Promise<void> {
     const { clock, log } = this.#parts;
     const from = clock.now();
-    for (let [logAt, deafAt] = [from + PROGRESS_MS, from]; ;) {
+    let logged: { readonly at: number; readonly problem: Unready } | null = null;
+    this.#progress = { ...this.#progress, step: 'waiting' };
+    for (let deafAt = from; ;) {
       const problem = await this.#unlessEnded(application.probe());
+      const step = problem === null ? 'replicating' : 'waiting';
+      this.#progress = { ...this.#progress, step, answer: problem };
       if (problem === null) return;
       const now = clock.now();
       if (now - from >= limitMs) throw new Error(`${limit}: ${problem.text}`);
-      if (now >= logAt) {
-        logAt = now + PROGRESS_MS;
+      const loggedAt: number = logged?.at ?? from;
+      const isSame = logged?.problem.text === problem.text;
+      if (
+        now - loggedAt >=
+        (isSame ? (PROGRESS.growth - 1) * (loggedAt - from) : PROGRESS.firstMs)
+      ) {
+        logged = { at: now, problem };
         const after = secondsSince(clock, from);
         log('warn', `the application is not ready after ${after}: ${problem.text}`);
       }
@@ -228,7 +267,7 @@ export class Epoch {
     let reportsFailure = false;
     const timer = every(clock, INSPECT_MS, () => {
       if (this.route === null) return;
-      if (application.mustRestart) this.stop();
+      if (application.mustRestart) this.stop('it has lost its locks, and needs a restart');
       this.#recordAccess().catch(() => {});
       const now = runningMs();
       // A probe may wait behind other requests. One that gets a 5xx counts, or static files would hide a dead backend.
@@ -266,11 +305,12 @@ export class Epoch {
 
   /** Rule 11. The gate stays open, so that the application can still answer while it shuts down. */
   async #finish({ gate, requests, epoch }: LocalRoute): Promise<void> {
-    const { state, settings, clock, log } = this.#parts;
+    const { node, state, settings, clock, log } = this.#parts;
     const stepMs = settings.stopMs / 3;
     const within = (work: Promise<unknown>) => this.#unlessEnded(waitAtMost(clock, stepMs, work));
     this.#setRoute(null);
-    state.change(stoppedServing(epoch), this.#ended.signal).catch(() => {});
+    const reason = node.clusterFormat >= HISTORY_FORMAT ? this.#stopReason : null;
+    state.change(stoppedServing(epoch, reason), this.#ended.signal).catch(() => {});
     await within(Promise.all([requests.finished(), this.#recordAccess().catch(() => {})]));
     requests.cut('endless');
     await this.#unlessEnded(this.#application!.stop(stepMs));

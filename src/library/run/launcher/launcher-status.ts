@@ -2,9 +2,9 @@
 
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
+import type { ApplicationFacts } from '../../../shared/health/application.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
-import type { ApplicationFacts } from '../../../shared/health/report.ts';
-import type { Roster } from '../decisions/roster.ts';
+import { failuresOf, type Roster } from '../decisions/roster.ts';
 import {
   ableMembers,
   awaitedMembers,
@@ -22,12 +22,21 @@ export function statusOf(
   nameOf: NameOf,
   file: DatabaseFile,
 ): ApplicationFacts {
-  const { serving, release, failure } = facts.roster;
+  const { serving, release, failure, launchers } = facts.roster;
   const active = serving?.epoch === epoch ? nameOf(serving.node) : null;
   const waitsFor = active === null ? waitOf(facts, nameOf, file) : null;
   const able = ableMembers(facts);
   const limit = able.length < facts.members.length && { runsOn: able };
-  return { active, release, waitsFor, ...limit, lastFailure: failure };
+  const history = { lastFailure: failure, failures: failuresOf(facts.roster) };
+  return {
+    active,
+    release,
+    waitsFor,
+    holder: facts.queue[0] ?? null,
+    launchers,
+    ...limit,
+    ...history,
+  };
 }
 
 function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: DatabaseFile): string {
@@ -61,6 +70,7 @@ export function problemsOf(
 ): LocalProblem[] {
   const { launchers } = facts.roster;
   const own = launchers[facts.self];
+  const reason = failuresOf(facts.roster).find(one => one.release === own?.release)?.reason;
   const found = file.foundFiles();
   // Only the leader makes backups, and the leadership follows the application.
   const lacking = facts.members.filter(id => launchers[id]?.hasBackups === false);
@@ -73,7 +83,8 @@ export function problemsOf(
     ),
     ...localProblem(
       'RELEASE_FAILED',
-      own?.hasFailed && `Its release is ${JSON.stringify(own.release)}.`,
+      own?.hasFailed &&
+        `Its release is ${JSON.stringify(own.release)}${reason ? `: ${reason}` : ''}.`,
     ),
     ...localProblem(
       'DISK_NEARLY_FULL',

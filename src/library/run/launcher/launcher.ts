@@ -1,15 +1,25 @@
 // One node of `kontiki run`. It registers its release, campaigns and yields as succession.ts decides, runs an epoch
 // whenever it wins, and tells its proxy where requests go.
 
-import { every, type Timer, waitAtMost, wallOf } from '../../../core/base/clock.ts';
+import { every, type Timer, waitAtMost } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
+import type { UnreadyReason } from '../../../core/base/launcher-status.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import { unreachable } from '../../../core/raft/assert.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
+import type { ApplicationFacts } from '../../../shared/health/application.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
-import type { ApplicationFacts } from '../../../shared/health/report.ts';
 import { type Candidate, portOf } from '../../node/runtime/application-port.ts';
-import { EMPTY_ROSTER, failed, type Roster, registered, replacing } from '../decisions/roster.ts';
+import {
+  EMPTY_ROSTER,
+  failed,
+  HISTORY_FORMAT,
+  type Roster,
+  registered,
+  replacing,
+  withHistory,
+} from '../decisions/roster.ts';
 import {
   awaitedMembers,
   campaigns,
@@ -29,10 +39,13 @@ import { FileChecks } from './file-checks.ts';
 import { FileKeeper } from './file-keeper.ts';
 import { problemsOf, statusOf } from './launcher-status.ts';
 import { PortChecks, type PortChecksParts } from './port-checks.ts';
+import { type Gauges, Reporter } from './reporter.ts';
 import type { Route, Router } from './route.ts';
+import { ServingLog, yieldReason } from './serving-log.ts';
+import { transfer } from './transfer.ts';
 
 export type LauncherParts = Pick<EpochParts, 'node' | 'site' | 'settings'> &
-  Pick<PortChecksParts, 'probe'>;
+  Pick<PortChecksParts, 'probe'> & { readonly gauges: Gauges };
 
 /** One request for the election, from its proposal to its release. */
 interface Campaign {
@@ -62,7 +75,9 @@ export class Launcher implements Router {
   readonly #failed = Promise.withResolvers<never>();
   /** Rejects if the launcher can't continue. */
   readonly failed = this.#failed.promise;
+  readonly reporter: Reporter;
   readonly #parts: EpochParts;
+  readonly #servingLog: ServingLog;
   readonly #keeper: FileKeeper;
   readonly #checks: FileChecks;
   readonly #chores: ElectionChores;
@@ -98,6 +113,16 @@ export class Launcher implements Router {
       },
       routeChanged: () => this.onTick(),
     };
+    this.reporter = new Reporter(
+      { ...given, state, clock },
+      {
+        facts: () => this.status,
+        candidates: () => this.#queue.map(one => one.node),
+        unready: () => this.#unready,
+        epoch: () => (this.#state.kind === 'running' ? this.#state.epoch : null),
+      },
+    );
+    this.#servingLog = new ServingLog(node.id, portOf(node).nameOf, log);
     this.#chores = new ElectionChores(node);
     const own = { host: given.settings.host, port: given.settings.port };
     const { signal } = this.#stopping;
@@ -127,11 +152,7 @@ export class Launcher implements Router {
   }
 
   get isReady(): boolean {
-    const { node } = this.#parts;
-    const { route } = this;
-    if (route && !route.gate && this.#ports.problemWith(route.node) !== null) return false;
-    const isWilling = this.#isRegistered && !this.#stopping.signal.aborted;
-    return isWilling && node.health().isReady && isProven(this.#facts()) && !this.#keepsCrashing;
+    return this.#unready === null;
   }
 
   get status(): ApplicationFacts {
@@ -170,7 +191,8 @@ export class Launcher implements Router {
     });
     this.#retryAt = 0;
     const asked = state.change(replacing(node.id, true), signal).then(() => {
-      if (this.#state.kind === 'running') this.#state.epoch.stop();
+      if (this.#state.kind === 'running')
+        this.#state.epoch.stop('an operator replaces the database');
     });
     try {
       return (await Promise.all([done, asked]))[0];
@@ -180,11 +202,16 @@ export class Launcher implements Router {
     }
   }
 
+  /** Rule 21. Resolves to false if the application has served on that node already. */
+  transfer(to: NodeId): Promise<boolean> {
+    return transfer(this.#parts, to, this.#stopping.signal);
+  }
+
   /** Ends the application and leaves the election. Requests are routed until close(). */
   async stop(): Promise<void> {
     this.#stopping.abort(new Error('the launcher stops'));
     this.#keeper.replacement?.reject(this.#stopping.signal.reason);
-    this.#withdraw();
+    this.#withdraw('its node stops');
     const { clock, settings, log } = this.#parts;
     const ended = 'campaign' in this.#state ? this.#state.campaign.ended : null;
     // Without a quorum, the election can't be released.
@@ -202,6 +229,17 @@ export class Launcher implements Router {
 
   get #isRegistered(): boolean {
     return this.#state.kind !== 'registering';
+  }
+
+  get #unready(): UnreadyReason | null {
+    const { node } = this.#parts;
+    const { route } = this;
+    if (this.#stopping.signal.aborted) return 'stopping';
+    if (!this.#isRegistered || !node.health().isReady) return 'cluster';
+    if (this.#keepsCrashing) return 'failed';
+    if (!isProven(this.#facts()))
+      return this.#roster.launchers[node.id]?.hasFailed ? 'failed' : 'untried';
+    return route && !route.gate && this.#ports.problemWith(route.node) !== null ? 'port' : null;
   }
 
   /** A new release that has failed twice stops the rollout, also while it serves again. */
@@ -226,6 +264,8 @@ export class Launcher implements Router {
       this.#chores.begin();
       this.#state = { kind: 'standby' };
       this.#tick();
+      // The peers get this launcher's status only after the node's first report.
+      node.inspector.clusterReport();
     } catch (error) {
       if (signal.aborted || node.isClosing) return;
       if (error instanceof UnusableState) this.#failed.reject(error);
@@ -236,6 +276,7 @@ export class Launcher implements Router {
 
   #tick(): void {
     if (this.#isRegistered && this.#refresh()) {
+      this.#servingLog.follow(this.#roster, this.epoch);
       this.#chores.run();
       this.#checkFile();
       this.#ports.run(this.#roster, this.#queue);
@@ -257,9 +298,10 @@ export class Launcher implements Router {
         ? { ...serving, ...this.#ports.portOf(serving.node, serving) }
         : null;
       this.#hasData ||= state.pointer.batch > 0;
+      this.reporter.read();
       return true;
     } catch {
-      this.#withdraw();
+      this.#withdraw('its node is out of service');
       return false;
     }
   }
@@ -292,10 +334,12 @@ export class Launcher implements Router {
         if (isWilling && campaigns(facts)) this.#beginCampaign();
         return;
       case 'campaigning':
-        if (!isWilling || !campaigns(facts)) this.#withdraw();
+        if (!isWilling || !campaigns(facts)) state.campaign.withdraw.abort();
         return;
       case 'running':
-        if (!keepsElection(facts) || this.#yields(facts)) this.#withdraw();
+        if (!keepsElection(facts))
+          state.epoch.stop(yieldReason(facts, portOf(this.#parts.node).nameOf));
+        else if (this.#yields(facts)) state.epoch.stop("its node's client port is blocked");
         return;
       case 'registering':
       case 'stopped':
@@ -317,9 +361,9 @@ export class Launcher implements Router {
     return true;
   }
 
-  #withdraw(): void {
+  #withdraw(why: string): void {
     const state = this.#state;
-    if (state.kind === 'running') state.epoch.stop();
+    if (state.kind === 'running') state.epoch.stop(why);
     else if (state.kind === 'campaigning') state.campaign.withdraw.abort();
   }
 
@@ -350,15 +394,16 @@ export class Launcher implements Router {
     this.#isOnTrial ||= hasNewRelease(facts.roster, facts.self);
     const epoch = new Epoch(this.#parts, lock);
     this.#state = { kind: 'running', campaign, epoch };
+    this.reporter.starts += 1;
     const outcome = await epoch.run();
     this.#isComplete = outcome.isComplete;
-    await this.#record(outcome);
+    await this.#record(outcome, epoch.output);
     this.#state = { kind: 'campaigning', campaign };
     this.#checks.makeDue();
   }
 
   /** The election is still held, so that a failed release does not take over again. */
-  async #record({ failure, servedMs }: Outcome): Promise<void> {
+  async #record({ failure, servedMs }: Outcome, output: readonly string[]): Promise<void> {
     const { node, state, settings, clock, log } = this.#parts;
     if (servedMs !== null && servedMs >= STABLE_MS) {
       this.#failures = 0;
@@ -373,8 +418,10 @@ export class Launcher implements Router {
       delayMs === 0 ? '' : `. This node waits ${delayMs / 1000} s before its next attempt`;
     log('error', `${what}: ${failure.reason}${next}`);
     const { release } = settings;
-    const start = { ...failure, node: node.name, release, at: Math.floor(wallOf(clock)) };
-    const change = state.change(failed(node.id, start, this.#isOnTrial), this.#stopping.signal);
-    await waitAtMost(clock, leaseMsOf(settings), change);
+    const record = this.reporter.failed({ ...failure, release }, output);
+    const last = failed(node.id, record, this.#isOnTrial);
+    const change =
+      node.clusterFormat >= HISTORY_FORMAT ? withHistory(servedMs !== null, last) : last;
+    await waitAtMost(clock, leaseMsOf(settings), state.change(change, this.#stopping.signal));
   }
 }

@@ -1,11 +1,14 @@
 // The launcher's access to its machine: the application's processes and its file. application.ts and the folder `file`
 // implement these interfaces, and the tests in virtual time have a model of them.
 
+import type { PathCost } from '../../../core/base/launcher-status.ts';
 import type { FileSize, PageRow, RowKey } from '../../sqlite/import-export/page-tables.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
 import type { Batch } from '../state/page-writer.ts';
 import type { OpenRequest } from './open-requests.ts';
+
+export type { PathCost };
 
 /** The file as the cluster has it. */
 export interface StoredFile extends FileSize {
@@ -19,14 +22,6 @@ export interface StoredPages extends StoredFile {
   readonly generation: number | null;
   /** Returns at most one chunk of the rows that follow the key, in its order. */
   rowsAfter(key: RowKey): PageRow[];
-}
-
-/** The share of one file of the application's folder in the replication. */
-export interface PathCost {
-  /** Relative to the folder. */
-  readonly path: string;
-  readonly batches: number;
-  readonly bytes: number;
 }
 
 export interface Site {
@@ -47,7 +42,7 @@ export interface DatabaseFile {
   hash(): Promise<string>;
   /** The paths of the files that were set aside, and are still there. */
   foundFiles(): string[];
-  /** At most five files that were in the most batches of the last minute or so, the most first. Empty on a standby. */
+  /** At most five files, other than databases, that were in the most batches of the last minute or so, the most first. Empty on a standby. */
   costliestPaths(): PathCost[];
   /** Moves the file into the launcher's folder, and returns its new path. `ready` makes it the start of the next copy, unless it is still in use. */
   move(as: 'ready' | 'original' | 'found'): string;
@@ -96,6 +91,8 @@ export interface Application {
   readonly hasListened: boolean;
   /** Rule 18: it can't go on for much longer, and needs an orderly end. */
   readonly mustRestart: boolean;
+  /** The last lines of its output. They may have secrets, so they are neither logged nor stored. */
+  readonly output: readonly string[];
   /** Resolves to null if the ready path answers 2xx. */
   probe(): Promise<Unready | null>;
   /** Whether it has read more of one of these requests' bodies since the previous call. */

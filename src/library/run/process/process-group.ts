@@ -3,9 +3,12 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { tmpdir } from 'node:os';
+import { dirname } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { hasCode } from '../../../core/base/files.ts';
 import type { Exit } from '../launcher/site.ts';
+import { Output } from './output.ts';
 import { groupsOf, ProcessFamily, type Relative, topGroupsOf } from './process-family.ts';
 import { HAS_PROCESS_LIST } from './process-list.ts';
 
@@ -29,6 +32,7 @@ sleep 0.1; touch -c "$0"`;
 export class ProcessGroup {
   readonly exited: Promise<Exit>;
   readonly #watchdog: ChildProcess;
+  readonly #output: Output;
   readonly #family: ProcessFamily;
   readonly #timer: NodeJS.Timeout;
   /** The last list that the watchdog has got. */
@@ -52,7 +56,10 @@ export class ProcessGroup {
     // An image without a shell has no watchdog. Its container ends with the launcher.
     this.#watchdog.on('error', () => {}).stdin?.on('error', () => {});
     const marked = { ...env, [MARK]: mark };
-    const child = spawn(program!, args, { env: marked, stdio: ['ignore', 1, 2], detached: true });
+    this.#output = new Output(touched === '' ? tmpdir() : dirname(touched));
+    const child = this.#output.handTo(output =>
+      spawn(program!, args, { env: marked, stdio: ['ignore', ...output], detached: true }),
+    );
     this.#id = child.pid;
     this.#family = new ProcessFamily(child.pid ?? -1, `${MARK}=${mark}`);
     this.#watch(child.pid === undefined ? [] : [child.pid]);
@@ -76,6 +83,11 @@ export class ProcessGroup {
 
   get id(): number | undefined {
     return this.#id;
+  }
+
+  /** The last lines. They are complete once kill() has resolved. */
+  get output(): string[] {
+    return this.#output.lines;
   }
 
   /** Empty unless the system has a list of processes. */
@@ -129,6 +141,7 @@ export class ProcessGroup {
     this.#id = undefined;
     clearInterval(this.#timer);
     this.#watchdog.kill('SIGKILL');
+    await this.#output.drain();
   }
 
   /** A parent such as `script` stops itself once it learns that its child had stopped. */

@@ -2,6 +2,7 @@
 // overflow a small listen queue.
 
 import type { Route } from '../launcher/route.ts';
+import type { Counts } from './counts.ts';
 import type { Exchange } from './exchange.ts';
 
 export interface HoldLimits {
@@ -19,6 +20,9 @@ const REPEAT_MS = 1000;
 export class Admission {
   readonly #limits: HoldLimits;
   readonly #routeOf: () => Route | null;
+  readonly #counts: Counts;
+  /** A request counts as held once, however often it comes back. */
+  readonly #counted = new WeakSet<Exchange>();
   /** In the order in which they are sent. */
   readonly #held: Exchange[] = [];
   /** Requests that are repeated once their route has changed, or at this time. */
@@ -32,9 +36,14 @@ export class Admission {
   #isReleasing = false;
 
   /** @param routeOf Returns null while no application serves. */
-  constructor(limits: HoldLimits, routeOf: () => Route | null) {
+  constructor(limits: HoldLimits, routeOf: () => Route | null, counts: Counts) {
     this.#limits = limits;
     this.#routeOf = routeOf;
+    this.#counts = counts;
+  }
+
+  get waiting(): number {
+    return this.#held.length + this.#lost.size;
   }
 
   admit(exchange: Exchange): void {
@@ -75,6 +84,10 @@ export class Admission {
       const waitedMs = now - exchange.arrivedAt;
       if (exchange.client.hasEnded && waitedMs >= ABANDONED_MS) exchange.client.destroy();
       else if (waitedMs >= this.#limits.ms || isMisdirected(exchange, route)) exchange.refuse();
+      else if (route === null && !this.#counted.has(exchange)) {
+        this.#counted.add(exchange);
+        this.#counts.held += 1;
+      }
     }
     if (!this.#isPaused) this.#window *= WINDOW.growth;
     this.#isPaused = false;

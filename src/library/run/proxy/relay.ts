@@ -1,6 +1,7 @@
 // Passes the bytes of an answer to a client, each piece once the gate allows it.
 
 import type { Socket } from 'node:net';
+import type { Counts } from './counts.ts';
 import { addPiece, lastChunk } from './headers.ts';
 import { type Parts, writeParts } from './output.ts';
 import type { Upstream } from './upstreams.ts';
@@ -13,6 +14,7 @@ export interface RelayParts {
   readonly target: Socket;
   /** Whether the client gets the body in chunks. */
   readonly isChunked: boolean;
+  readonly counts: Counts;
   /** As Gate.pass(). Null on a standby, whose answers have passed the active node's gate. */
   readonly pass: (() => Promise<void> | null) | null;
   /** Is called when the head leaves. */
@@ -34,6 +36,8 @@ export class Relay {
   #end: 'whole' | 'broken' | null = null;
   #isBusy = false;
   #isCancelled = false;
+  /** The time at which the head began to wait for the gate. */
+  #waitsSince: number | null = null;
 
   constructor(parts: RelayParts) {
     this.#parts = parts;
@@ -91,14 +95,25 @@ export class Relay {
     this.#held = [];
     const wait = this.#parts.pass?.() ?? null;
     if (wait === null) return this.#write(held, bytes, end);
+    this.#waitsSince ??= performance.now();
     const refused = () => this.#isCancelled || this.#parts.refused();
     wait.then(() => this.#write(held, bytes, end), refused);
+  }
+
+  #count(): void {
+    const { pass, counts } = this.#parts;
+    if (pass === null) return;
+    counts.answers += 1;
+    if (this.#waitsSince !== null) counts.waitMs += performance.now() - this.#waitsSince;
   }
 
   #write(parts: Parts, bytes: number, end: 'whole' | 'broken' | null): void {
     if (this.#isCancelled) return;
     const { target, head, flushed } = this.#parts;
-    if (!this.hasBegun) parts.unshift(head());
+    if (!this.hasBegun) {
+      parts.unshift(head());
+      this.#count();
+    }
     this.hasBegun = true;
     if (end !== null) {
       this.hasPassed = true;

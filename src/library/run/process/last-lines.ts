@@ -1,0 +1,48 @@
+// The end of a program's output, in a bounded space.
+
+import { stripVTControlCharacters } from 'node:util';
+
+const LINES_MAX = 20;
+const LINE_CHARS_MAX = 300;
+/** Every status of a node has the lines of each failure. */
+const CHARS_MAX = 2000;
+const KEPT_BYTES = 16 * 1024;
+const NEWLINE = 10;
+
+/** It only copies bytes while the program runs, and finds the lines when they are asked for. */
+export class LastLines {
+  #whole: Buffer = Buffer.alloc(0);
+  /** The unfinished line of each stream. */
+  readonly #partial: Buffer[] = [];
+
+  /** Without colours and empty lines. */
+  get lines(): string[] {
+    const lines = [...this.#whole.toString().split('\n'), ...this.#partial.map(String)]
+      // A progress bar writes its line again after each carriage return.
+      .map(line => stripVTControlCharacters(line).trimEnd().split('\r').at(-1)!)
+      .filter(line => line !== '')
+      .slice(-LINES_MAX)
+      .map(line =>
+        line.length > LINE_CHARS_MAX ? `${line.slice(0, LINE_CHARS_MAX).toWellFormed()}…` : line,
+      );
+    while (lines.join('').length > CHARS_MAX) lines.shift();
+    return lines;
+  }
+
+  /** Returns the function that takes the bytes of one stream. */
+  stream(): (bytes: Buffer) => void {
+    const i = this.#partial.push(Buffer.alloc(0)) - 1;
+    return bytes => {
+      const end = bytes.lastIndexOf(NEWLINE) + 1;
+      if (end > 0) {
+        this.#whole = endOf([this.#whole, this.#partial[i]!, bytes.subarray(0, end)]);
+        this.#partial[i] = Buffer.alloc(0);
+      }
+      if (end < bytes.length) this.#partial[i] = endOf([this.#partial[i]!, bytes.subarray(end)]);
+    };
+  }
+}
+
+function endOf(parts: readonly Buffer[]): Buffer {
+  return Buffer.concat(parts.map(part => part.subarray(-KEPT_BYTES))).subarray(-KEPT_BYTES);
+}

@@ -1,0 +1,143 @@
+// Joins the replicated facts of `kontiki run` with the statuses of its nodes, and finds the application's problems. Pure.
+
+import {
+  type LauncherStatus,
+  NO_REQUESTS,
+  type RequestCounts,
+  type Traffic,
+} from '../../core/base/launcher-status.ts';
+import type { ReceivedStatus } from '../../core/base/member-status.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import type {
+  ApplicationFacts,
+  ApplicationNode,
+  ApplicationStart,
+  ApplicationStatus,
+} from './application.ts';
+import { makeProblem, type ProblemContext } from './problems.ts';
+import type { Problem } from './report.ts';
+
+export interface LauncherMember {
+  readonly id: number;
+  readonly name: string;
+  readonly isReachable: boolean;
+  readonly last: ReceivedStatus | undefined;
+  readonly recent: ReceivedStatus | undefined;
+}
+
+export interface ClusterView {
+  readonly members: readonly LauncherMember[];
+  /** Without a leader no answer leaves, and the replicated facts no longer change. */
+  readonly hasLeader: boolean;
+  readonly lastBackupAt: number | null;
+  readonly now: number;
+  formatId(id: number): string;
+}
+
+/** With fewer batches in a minute, a file delays too few answers to matter. */
+const SLOWING_BATCHES_MIN = 30;
+
+export function applicationStatus(facts: ApplicationFacts, view: ClusterView): ApplicationStatus {
+  const { members, hasLeader } = view;
+  const holder = members.find(({ id }) => id === facts.holder);
+  const running = hasLeader && holder?.isReachable ? holder : undefined;
+  const active = running === undefined ? null : facts.active;
+  const own = running?.recent?.status.launcher;
+  const start =
+    active === null && own?.start
+      ? { ...own.start, node: running!.name, release: facts.launchers[running!.id]?.release ?? '' }
+      : null;
+  const holderRole = active !== null ? 'active' : own?.servesSince ? 'stopping' : 'starting';
+  const known = members.flatMap(({ last }) => last?.status.launcher ?? []);
+  const outputs = known.flatMap(one => one.outputs);
+  const hasBackups = members.some(({ id }) => facts.launchers[id]?.hasBackups);
+  return {
+    active,
+    since: active === null ? null : (own?.servesSince ?? null),
+    release: facts.release,
+    waitsFor: active === null ? waitOf(facts, view, holder, start) : null,
+    start,
+    nodes: members.map(one => nodeOf(one, one === running ? holderRole : 'standby', facts, view)),
+    lastFailure: facts.lastFailure,
+    failures: facts.failures.map(failure => {
+      const found = outputs.find(({ node, at }) => node === failure.node && at === failure.at);
+      return { ...failure, output: found?.lines ?? null };
+    }),
+    backups: hasBackups ? { restorableAt: restorableAt(known, view.lastBackupAt) } : null,
+    traffic: trafficOf(members.flatMap(({ recent }) => recent?.status.launcher?.traffic ?? [])),
+  };
+}
+
+function waitOf(
+  facts: ApplicationFacts,
+  { hasLeader, now }: ClusterView,
+  holder: LauncherMember | undefined,
+  start: ApplicationStart | null,
+): string | null {
+  if (start !== null) {
+    const { release, node, since, answer } = start;
+    const what = release === '' ? 'It' : `The release ${JSON.stringify(release)}`;
+    const seconds = Math.max(0, Math.round((now - since) / 1000));
+    return `${what} has been starting on ${node} for ${seconds} s${answer ? `: ${answer.text}` : ''}.`;
+  }
+  if (!hasLeader && Object.keys(facts.launchers).length > 0)
+    return 'It needs a leader, which a majority of the nodes elects.';
+  if (holder?.isReachable === false)
+    return `Its node ${holder.name} does not answer. Another node takes over once its lease has expired.`;
+  return facts.waitsFor;
+}
+
+function nodeOf(
+  { id, name, isReachable, recent }: LauncherMember,
+  role: ApplicationNode['role'],
+  { launchers }: ApplicationFacts,
+  { formatId }: ClusterView,
+): ApplicationNode {
+  const status = recent?.status.launcher;
+  return {
+    id: formatId(id),
+    name,
+    role: isReachable ? role : 'unreachable',
+    release: launchers[id]?.release ?? null,
+    isReady: status === undefined ? null : status.unready === null,
+    unready: status?.unready ?? null,
+    freeBytes: status?.freeBytes ?? null,
+    lacksRoom: status?.lacksRoom ?? null,
+  };
+}
+
+/** Segments can't be restored without a full backup. */
+function restorableAt(known: readonly LauncherStatus[], fullAt: number | null): number | null {
+  return fullAt && Math.max(fullAt, ...known.map(({ lastSegmentAt }) => lastSegmentAt ?? 0));
+}
+
+function trafficOf(all: readonly Traffic[]): Traffic {
+  const sum = (name: keyof RequestCounts | 'waiting') =>
+    all.reduce((total, one) => total + one[name], 0);
+  const names = Object.keys(NO_REQUESTS) as (keyof RequestCounts)[];
+  return {
+    ...{ ...NO_REQUESTS, ...Object.fromEntries(names.map(name => [name, sum(name)])) },
+    waiting: sum('waiting'),
+    // Every node counts the batches of the cluster, and only the active one has paths.
+    batches: Math.max(0, ...all.map(({ batches }) => batches)),
+    paths: all.find(({ paths }) => paths.length > 0)?.paths ?? [],
+  };
+}
+
+/** @param onlyOn The members that could run it, if they are fewer than the quorum alone would allow to fail. */
+export function applicationProblems(
+  context: ProblemContext,
+  { waitsFor, release, traffic }: ApplicationStatus,
+  onlyOn: readonly LauncherMember[] | false,
+): Problem[] {
+  if (waitsFor !== null) return [makeProblem(context, 'APPLICATION_DOWN', { detail: waitsFor })];
+  const slowing = traffic.paths
+    .filter(({ batches }) => batches >= SLOWING_BATCHES_MIN && 2 * batches > traffic.batches)
+    .map(({ path, batches }) => {
+      const detail = `It was in ${batches} of the last minute's ${Math.max(batches, traffic.batches)} batches. The flag for it is --ignore ${shellWord(path)}.`;
+      return makeProblem(context, 'FILE_SLOWS_ANSWERS', { subject: path, detail });
+    });
+  if (onlyOn === false) return slowing;
+  const detail = `It can run only on ${onlyOn.map(({ name }) => name).join(' and ')}. Restart the other nodes with the release ${JSON.stringify(release)}.`;
+  return [makeProblem(context, 'ROLLOUT_UNFINISHED', { detail }), ...slowing];
+}

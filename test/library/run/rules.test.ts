@@ -79,7 +79,7 @@ describe('the pages', () => {
 
   test.each([
     ['CREATE TABLE users (name)', 'uses Kontiki as a library'],
-    ['CREATE TABLE kontiki_run_pointer AS SELECT 2 AS format', 'Use the newer release'],
+    ['CREATE TABLE kontiki_run_pointer AS SELECT 3 AS format', 'Use the newer release'],
   ])('a state with %s ends the launcher', async (sql, text) => {
     await using world = new VirtualLaunchers(1, 1);
     await world.run(world.cluster.start());

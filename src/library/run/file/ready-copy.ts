@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Log } from '../../../core/base/log.ts';
-import { chunkPagesOf, type RowKey } from '../../sqlite/import-export/page-tables.ts';
+import { chunkPagesOf, ROWS_MAX, type RowKey } from '../../sqlite/import-export/page-tables.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { lackingBytes } from './room.ts';
 import { removeAll, statOf } from './sqlite-files.ts';
@@ -124,18 +124,19 @@ async function applyRows(
   for (let key = from; ;) {
     const stored = current();
     if (!continues(stored, start, key)) return null;
-    const rows = stored.rowsAfter(key);
+    const all = stored.rowsAfter(key);
+    const rows = all.filter(row => row.number <= stored.pageCount && row.bytes.length === pageSize);
     // Neighbouring pages share a write.
     for (let first = 0, end = 1; first < rows.length; first = end++) {
       while (rows[end]?.number === rows[end - 1]!.number + 1) end++;
       const pages = rows.slice(first, end).map(({ bytes }) => bytes);
       await writeAt(file, pages, (rows[first]!.number - 1) * pageSize);
     }
-    if (rows.length < chunkPagesOf(pageSize)) {
+    if (all.length < ROWS_MAX.blocks) {
       await file.truncate(pageSize * stored.pageCount);
       return { batch: stored.batch, number: ALL_PAGES };
     }
-    key = rows.at(-1)!;
+    key = all.at(-1)!;
   }
 }
 

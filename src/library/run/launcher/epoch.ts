@@ -376,11 +376,12 @@ export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSign
     generation: state.roster.access === undefined ? null : state.outages,
     chunk(first) {
       signal?.throwIfAborted();
-      return state.chunk(pointer, first);
+      if (state.pointer.batch !== batch) throw new Error('another node has changed the file');
+      return state.chunk(batch, { id: 0, pageSize, pageCount }, first);
     },
     rowsAfter(key) {
       signal?.throwIfAborted();
-      return state.rowsAfter(pointer, key);
+      return state.rowsAfter(batch, key);
     },
   };
 }

@@ -4,22 +4,29 @@
 
 import {
   type FileSize,
+  formatOf,
   type Page,
   POINTER_TABLE,
   type Pointer,
   READ_POINTER,
+  type RowKey,
 } from '../../sqlite/import-export/page-tables.ts';
 import type { RosterChange } from '../decisions/roster.ts';
 import { changeRoster, type RunState, type Statements } from './run-state.ts';
+import { deleteRowsOf, deleting, PAGES, tidyStep } from './tidying.ts';
 
 /** Pages that fit one transaction. A later page replaces an earlier one with its number. */
 export interface Part {
   readonly pages: readonly Page[];
   /** Set in the last part of a batch. */
   readonly size?: FileSize;
+  /** Set in the last part if the batch leaves blocks beyond the end of a folder's file. */
+  readonly shrinks?: boolean;
+  /** This part and all earlier ones are in the local state before the next is asked for. */
+  readonly mustLand?: boolean;
 }
 
-/** The changes from one state of the file to a later one. It has no part if there are none. */
+/** The changes from one state of the data to a later one. It has no part if there are none. */
 export type Batch = AsyncIterable<Part>;
 
 export class Deposed extends Error {
@@ -28,24 +35,12 @@ export class Deposed extends Error {
   }
 }
 
-/** The bytes of pages that one transaction deletes. */
-const DELETE_BYTES = 4 * 1024 * 1024;
-const PAGE_BYTES_MAX = 65_536;
-
-const PAGES = 'kontiki_run_pages';
 const ADD = `REPLACE INTO ${PAGES} VALUES (?, ?, ?)`;
 const OVERWRITE = `UPDATE ${PAGES} SET bytes = ?, batch = ? WHERE rowid =
   (SELECT rowid FROM ${PAGES} WHERE number = ? ORDER BY batch DESC LIMIT 1)`;
 const DELETE_OLDER = `DELETE FROM ${PAGES} WHERE number = ? AND batch < ?`;
-const MOVE = `UPDATE ${POINTER_TABLE} SET batch = ?, pageSize = ?, pageCount = ?, untidy = ?`;
-const deleting = (condition: string): string =>
-  `DELETE FROM ${PAGES} WHERE rowid IN (SELECT rowid FROM ${PAGES} WHERE ${condition} LIMIT ?)`;
+const MOVE = `UPDATE ${POINTER_TABLE} SET format = ?, batch = ?, pageSize = ?, pageCount = ?, untidy = ?`;
 const DELETE_UNCOMMITTED = deleting('batch > ?');
-const DELETE_BEYOND_END = deleting('number > ?');
-const LAST_OF_RANGE = `SELECT max(number) AS last FROM
-  (SELECT number FROM ${PAGES} WHERE batch = ? AND number > ? ORDER BY number LIMIT ?)`;
-const DELETE_REPLACED = `DELETE FROM ${PAGES} WHERE +batch < ? AND number IN
-  (SELECT number FROM ${PAGES} WHERE batch = ? AND number > ? AND number <= ?)`;
 
 export class PageWriter {
   /** True from the proposal of a batch's last part until it is known to be committed. */
@@ -54,8 +49,8 @@ export class PageWriter {
   readonly #state: RunState;
   readonly #signal: AbortSignal;
   #pointer: Pointer;
-  /** The rows that the untidy batch has replaced are deleted up to this page. */
-  #tidiedTo = 0;
+  /** What the rows up to this one have made obsolete is deleted. */
+  #tidiedTo: RowKey | null = null;
 
   private constructor(state: RunState, pointer: Pointer, signal: AbortSignal) {
     this.#state = state;
@@ -96,9 +91,9 @@ export class PageWriter {
   async write(batch: Batch, alongside?: RosterChange): Promise<boolean> {
     const number = this.#pointer.batch + 1;
     let isStaged = false;
-    for await (const { pages, size } of batch) {
+    for await (const { pages, size, shrinks = false } of batch) {
       if (size !== undefined) {
-        await this.#commit(number, { pages, size }, isStaged, alongside);
+        await this.#commit(number, { pages, size, shrinks }, isStaged, alongside);
         return true;
       }
       // So the rows never take more than twice the file's size.
@@ -114,36 +109,27 @@ export class PageWriter {
   /** Deletes the rows of an unfinished batch, which would become part of the next one. */
   async discard(): Promise<void> {
     const step = (sql: Statements, { batch }: Pointer): number =>
-      sql.run(DELETE_UNCOMMITTED, batch, this.#deleteRows);
+      sql.run(DELETE_UNCOMMITTED, batch, deleteRowsOf(this.#pointer));
     while ((await this.#fenced(step)) > 0);
   }
 
   /** Deletes some of the rows that no longer count. */
   async tidy(): Promise<void> {
-    const { untidy, pageCount } = this.#pointer;
-    const [from, rows] = [this.#tidiedTo, this.#deleteRows];
-    const next = await this.#fenced(sql => {
-      const { last } = sql.all<{ last: number | null }>(LAST_OF_RANGE, untidy, from, rows)[0]!;
-      if (last !== null) sql.run(DELETE_REPLACED, untidy, untidy, from, last);
-      else if (sql.run(DELETE_BEYOND_END, pageCount, rows) === 0) {
-        sql.run(`UPDATE ${POINTER_TABLE} SET untidy = 0`);
-        return null;
-      }
-      return last ?? from;
-    });
-    this.#tidiedTo = next ?? 0;
-    if (next === null) this.#pointer = { ...this.#pointer, untidy: 0 };
+    const from = this.#tidiedTo;
+    this.#tidiedTo = await this.#fenced((sql, stored) => tidyStep(sql, stored, from));
+    if (this.#tidiedTo === null) this.#pointer = { ...this.#pointer, untidy: 0 };
   }
 
   async #commit(
     batch: number,
-    { pages, size }: Required<Part>,
+    { pages, size, shrinks }: Required<Omit<Part, 'mustLand'>>,
     isStaged: boolean,
     alongside: RosterChange | undefined,
   ): Promise<void> {
     const { pageSize, pageCount } = size;
     const before = this.#pointer;
-    const untidy = before.untidy || (isStaged || pageCount < before.pageCount ? batch : 0);
+    const leavesRows = isStaged || shrinks || pageCount < before.pageCount;
+    const [format, untidy] = [formatOf(size), before.untidy || (leavesRows ? batch : 0)];
     this.isInDoubt = true;
     await this.#fenced((sql, stored) => {
       // Rule 9: an earlier attempt with an unknown outcome has committed.
@@ -151,19 +137,15 @@ export class PageWriter {
       for (const [page, bytes] of pages) {
         if (isStaged || sql.run(OVERWRITE, bytes, batch, page) === 0)
           sql.run(ADD, page, batch, bytes);
-        // tidy() finds the replaced rows by the batch that this one has just left.
+        // The tidy() of 0.12 finds the replaced rows by the batch that this one has just left.
         else if (before.untidy !== 0) sql.run(DELETE_OLDER, page, batch);
       }
-      sql.run(MOVE, batch, pageSize, pageCount, untidy);
+      sql.run(MOVE, format, batch, pageSize, pageCount, untidy);
       if (alongside !== undefined) changeRoster(sql, alongside);
     });
     this.isInDoubt = false;
-    this.#pointer = { ...before, batch, pageSize, pageCount, untidy };
+    this.#pointer = { ...before, format, batch, pageSize, pageCount, untidy };
     this.onBatch(batch);
-  }
-
-  get #deleteRows(): number {
-    return DELETE_BYTES / (this.#pointer.pageSize || PAGE_BYTES_MAX);
   }
 
   /** Throws Deposed, and changes nothing, if a later epoch has committed its token. */

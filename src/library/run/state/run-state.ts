@@ -7,7 +7,9 @@ import { writerOf } from '../../node/transactions/writer.ts';
 import type { Database, Row, SqlValue } from '../../sqlite/database.ts';
 import { queryOf } from '../../sqlite/engine/query.ts';
 import {
+  type Blocks,
   checkedPointer,
+  type EntryRow,
   PAGE_TABLES,
   type PageRow,
   POINTER_TABLE,
@@ -15,6 +17,7 @@ import {
   READ_POINTER,
   type RowKey,
   readChunk,
+  readEntries,
   readRows,
 } from '../../sqlite/import-export/page-tables.ts';
 import type { SqlDraft } from '../../sqlite/machine/drafts.ts';
@@ -58,16 +61,17 @@ export class RunState {
     return this.#known.roster;
   }
 
-  /** Returns a part of the file as of `pointer`. Throws if the file has changed since. */
-  chunk(pointer: Pointer, first: number): Uint8Array {
-    this.#checkBatch(pointer);
-    return this.#read(db => readChunk(db, pointer, first));
+  /** Returns a part of a file as of `batch`. With the batch after the pointer's, it has the parts that are staged. */
+  chunk(batch: number, file: Blocks, first: number): Uint8Array {
+    return this.#read(db => readChunk(db, batch, file, first));
   }
 
-  /** Like chunk(), for the rows that follow a key. */
-  rowsAfter(pointer: Pointer, key: RowKey): PageRow[] {
-    this.#checkBatch(pointer);
-    return this.#read(db => readRows(db, pointer, key));
+  rowsAfter(batch: number, key: RowKey): PageRow[] {
+    return this.#read(db => readRows(db, batch, key));
+  }
+
+  entriesAfter(batch: number, key: RowKey): EntryRow[] {
+    return this.#read(db => readEntries(db, batch, key));
   }
 
   /** Creates the tables if the cluster is new, and changes the roster. */
@@ -121,10 +125,6 @@ export class RunState {
         ['LOCK_LOST', 'LOCK_HELD', 'ABORTED'].includes(error.code));
     if (!isTransient) throw error;
     await pause(this.#node.inspector.clock, RETRY_MS);
-  }
-
-  #checkBatch({ batch }: Pointer): void {
-    if (this.pointer.batch !== batch) throw new Error('another node has changed the file');
   }
 
   #read<T>(query: (db: Database) => T): T {

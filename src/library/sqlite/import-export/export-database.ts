@@ -74,7 +74,7 @@ async function* fileIn(path: string): AsyncGenerator<Uint8Array, void> {
   try {
     const pointer = checkedPointer(db.prepare(READ_POINTER).get() as unknown as Pointer);
     if (pointer.batch === 0) throw invalid('the application had no database at that point yet.');
-    yield* chunksOf(pointer, first => readChunk(db, pointer, first));
+    yield* chunksOf(pointer, first => readChunk(db, pointer.batch, { ...pointer, id: 0 }, first));
   } finally {
     db.close();
   }

@@ -1,0 +1,74 @@
+// The rows that describe the files, folders and links of `kontiki run --dir`. They are stored as JSON, so the property names
+// are a format (docs/internals/formats.md).
+
+/** It is relative to the folder, which itself is ''. It has one character for each byte, so that any name survives. */
+export type Path = string;
+
+interface Access {
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+}
+
+export interface FileEntry extends Access {
+  readonly kind: 'file';
+  /** More than one for hard links. */
+  readonly paths: readonly Path[];
+  readonly size: number;
+  /** The bytes of each block but the last. */
+  readonly block: number;
+  readonly mtimeMs: number;
+}
+
+export interface FolderEntry extends Access {
+  readonly kind: 'folder';
+  readonly paths: readonly Path[];
+}
+
+export interface LinkEntry {
+  readonly kind: 'link';
+  readonly paths: readonly Path[];
+  readonly target: Path;
+}
+
+export type Entry = FileEntry | FolderEntry | LinkEntry;
+
+const OUTSIDE = /^\/|(^|\/)\.\.?(\/|$)/;
+
+/** A deleted entry leaves an empty row until its id is used again, so a standby learns of it at any later time. */
+export function encodeEntry(entry: Entry | null): Uint8Array {
+  return Buffer.from(entry === null ? '' : JSON.stringify(entry), 'latin1');
+}
+
+export function decodeEntry(bytes: Uint8Array): Entry | null {
+  if (bytes.length === 0) return null;
+  const entry: Entry = JSON.parse(Buffer.from(bytes).toString('latin1'));
+  if (entry.paths.some(path => OUTSIDE.test(path)))
+    throw new Error('the stored folder has a path that leads out of it');
+  return entry;
+}
+
+export function blockCountOf(entry: Entry | null): number {
+  return entry?.kind === 'file' ? Math.ceil(entry.size / entry.block) : 0;
+}
+
+/** The argument for node:fs. */
+export function locate(root: string, path: Path): Buffer {
+  return Buffer.concat([Buffer.from(root), Buffer.from(path === '' ? '' : `/${path}`, 'latin1')]);
+}
+
+export function childOf(folder: Path, name: string): Path {
+  return folder === '' ? name : `${folder}/${name}`;
+}
+
+export function parentOf(path: Path): Path {
+  return path.slice(0, Math.max(0, path.lastIndexOf('/')));
+}
+
+export function pathOfText(text: string): Path {
+  return Buffer.from(text).toString('latin1');
+}
+
+export function textOfPath(path: Path): string {
+  return Buffer.from(path, 'latin1').toString();
+}

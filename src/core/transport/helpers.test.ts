@@ -81,6 +81,18 @@ describe('EventLimiter', () => {
       ],
     );
   });
+
+  test('a dead peer is logged ever more rarely, until the reason changes or it has connected', () => {
+    const seconds: number[] = [];
+    let now = 0;
+    const record = ({ code }: LinkEvent) => code === 'PEER_UNREACHABLE' && seconds.push(now);
+    const limiter = new EventLimiter(record, { now: () => now, intervalMs: 5 });
+    for (; now < 9000; now++) {
+      if (now === 8900) limiter.emit('PEER_CONNECTED', 2, 'back');
+      limiter.emit('PEER_UNREACHABLE', 2, now < 8000 ? 'refused' : 'no route');
+    }
+    assert.deepEqual(seconds, [0, 60, 780, 4380, 7980, 8000, 8060, 8780, 8900, 8960]);
+  });
 });
 
 describe('Notices', () => {

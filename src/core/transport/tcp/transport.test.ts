@@ -482,7 +482,7 @@ describe('a dialed connection', () => {
 });
 
 describe('redialing', () => {
-  test('a peer that is down is logged once in five seconds, with a hint', async () => {
+  test('a peer that is down is logged once, with a hint', async () => {
     let dials = 0;
     const dialed: net.Socket[] = [];
     const node = await start({
@@ -508,9 +508,8 @@ describe('redialing', () => {
     }
     assert.ok(dials >= 5, `${dials} dials`);
     const lines = node.log.filter(event => event.code === 'PEER_UNREACHABLE');
-    assert.equal(lines.length, 2);
+    assert.equal(lines.length, 1);
     assert.equal(lines[0]!.message, `PEER_UNREACHABLE b ${address} (ECONNREFUSED): is it running?`);
-    assert.match(lines[1]!.message, /\(\d+ more like this\)$/);
   });
 
   test('a peer that dials us is dialed back without waiting out the backoff', async () => {

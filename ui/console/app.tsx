@@ -5,6 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ClusterReport, Session } from '../../src/shared/console/api.ts';
 import { switchTheme } from '../page/theme.ts';
 import { act, type CallError, hasToken, type Polled, setToken, usePoll } from './api.ts';
+import { ApplicationPage, applicationSentence } from './application.tsx';
 import { visible } from './bytes.ts';
 import { ClusterPage } from './cluster.tsx';
 import { DataPage } from './data.tsx';
@@ -21,7 +22,8 @@ type Tab = keyof Words['tabs'];
 const SESSION_MS = 10_000;
 const MARKS = { healthy: '✓', degraded: '!', impaired: '!', unavailable: '✕', unknown: '?' };
 
-function tabsOf({ kind, reads }: Session): Tab[] {
+function tabsOf({ kind, reads, hasApplication }: Session): Tab[] {
+  if (hasApplication) return ['application', 'cluster'];
   if (kind === 'library') return ['jobs', 'cluster', 'data'];
   return ['cluster', 'data', ...(['locks', 'leases'] as const).filter(tab => reads.includes(tab))];
 }
@@ -55,7 +57,9 @@ export function App(): JSX.Element {
         <Tools session={session} />
       </header>
       <main>
-        {!isRefused && <Summary cluster={cluster} isLarge={tab === 'cluster'} />}
+        {!isRefused && (
+          <Summary cluster={cluster} isLarge={tab === 'cluster' || tab === 'application'} />
+        )}
         {session === null && error !== null && cluster.error === null && (
           <p class="notice">{errorText(error)}</p>
         )}
@@ -79,6 +83,8 @@ function Page(props: {
 }): JSX.Element | null {
   const { tab, session, report } = props;
   switch (tab) {
+    case 'application':
+      return report && <ApplicationPage report={report} />;
     case 'jobs':
       return (
         <>
@@ -87,7 +93,11 @@ function Page(props: {
         </>
       );
     case 'cluster':
-      return report && <ClusterPage report={report} kind={session.kind} />;
+      return (
+        report && (
+          <ClusterPage report={report} kind={session.hasApplication ? 'run' : session.kind} />
+        )
+      );
     case 'data':
       return <DataPage session={session} />;
     case 'locks':
@@ -101,7 +111,9 @@ function Tools({ session }: { readonly session: Session | null }): JSX.Element {
   const w = words.value;
   return (
     <div class="tools">
-      {session?.canAct === false && !session.needsSignIn && <span class="tag">{w.readOnly}</span>}
+      {session?.canAct === false && !session.needsSignIn && !session.hasApplication && (
+        <span class="tag">{w.readOnly}</span>
+      )}
       {session?.user && <span class="soft">{visible(session.user)}</span>}
       {session?.user && hasToken() && (
         <button type="button" onClick={droppingEdits(() => setToken(''))}>
@@ -122,25 +134,38 @@ function Tools({ session }: { readonly session: Session | null }): JSX.Element {
   );
 }
 
-/** The health, except that a cluster which takes no writes stands out from other degraded ones. */
-function levelOf({ health, state }: ClusterReport): keyof typeof MARKS {
+/** The health, except that a cluster which takes no writes stands out, and so does each problem of an application. */
+function levelOf({ health, state, application, problems }: ClusterReport): keyof typeof MARKS {
   if (state === 'impaired' || state === 'unavailable') return state;
-  return health;
+  return application && problems.length > 0 ? 'degraded' : health;
+}
+
+function sentenceOf(report: ClusterReport): string {
+  const { application } = report;
+  return visible(
+    application ? applicationSentence(report, application) : words.value.sentence(report),
+  );
+}
+
+function sourceOf({ members, self, term, lastBackupAt, now, application }: ClusterReport): string {
+  const w = words.value;
+  const name = visible(members.find(({ id }) => id === self)?.name ?? '');
+  // The application's page has the time that can be restored, which is later than the last full backup.
+  if (application) return w.application.seenBy(name);
+  return `${w.seenBy(name, term)} · ${w.lastBackup(lastBackupAt ? relative(lastBackupAt, now) : null)}`;
 }
 
 function Summary(props: { cluster: Polled<ClusterReport>; isLarge: boolean }): JSX.Element {
   const { data: report, error, at } = props.cluster;
   const w = words.value;
   const state = error === null && report !== null ? levelOf(report) : 'unknown';
-  const sentence = error ? errorText(error) : report ? visible(w.sentence(report)) : w.loading;
+  const sentence = error ? errorText(error) : report ? sentenceOf(report) : w.loading;
   useEffect(() => {
     document.title = `${MARKS[state]} ${sentence} · Kontiki`;
   }, [state, sentence]);
-  const self = report?.members.find(({ id }) => id === report.self);
-  const backup = report?.lastBackupAt ? relative(report.lastBackupAt, report.now) : null;
   const problems = report?.problems ?? [];
   // The sentence of a degraded cluster only counts its voters, which may all be up.
-  const cause = state === 'degraded' ? problems[0] : undefined;
+  const cause = state === 'degraded' && !report?.application ? problems[0] : undefined;
   return (
     <div class={`summary ${error ? 'unavailable' : state} ${props.isLarge ? 'large' : ''}`}>
       <span class="mark" aria-hidden="true">
@@ -154,11 +179,7 @@ function Summary(props: { cluster: Polled<ClusterReport>; isLarge: boolean }): J
           </p>
         )}
         {report !== null && (props.isLarge || error !== null) && (
-          <p class="soft">
-            {error
-              ? w.lastKnown(clockTime(at))
-              : `${w.seenBy(visible(self?.name ?? ''), report.term)} · ${w.lastBackup(backup)}`}
-          </p>
+          <p class="soft">{error ? w.lastKnown(clockTime(at)) : sourceOf(report)}</p>
         )}
       </div>
       {!props.isLarge && problems.length > 0 && (

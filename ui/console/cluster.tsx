@@ -1,15 +1,15 @@
 // The cluster page below its summary: problems, members, links and charts.
 
 import type { JSX } from 'preact';
-import type { ClusterReport, MemberRow, Session } from '../../src/shared/console/api.ts';
+import type { ClusterReport, MemberRow } from '../../src/shared/console/api.ts';
 import { visible } from './bytes.ts';
 import { Charts } from './charts.tsx';
 import { count, roughDuration, size, words } from './language.ts';
 import { LinkMatrix, Ring } from './links.tsx';
 import { Table } from './parts.tsx';
-import { ProblemCard } from './problem.tsx';
+import { Problems } from './problem.tsx';
+import type { AdviceKind } from './words/en.ts';
 
-const PROBLEMS_MAX = 20;
 const RANKS = { leader: 0, follower: 0, candidate: 0, learner: 1, guest: 2 };
 
 export function ClusterPage({
@@ -17,30 +17,16 @@ export function ClusterPage({
   kind,
 }: {
   report: ClusterReport;
-  kind: Session['kind'];
+  kind: AdviceKind;
 }): JSX.Element {
   const w = words.value;
-  const { problems } = report;
   const members = report.members.toSorted(
     (a, b) =>
       RANKS[a.role] - RANKS[b.role] || a.name.localeCompare(b.name, 'en', { numeric: true }),
   );
   return (
     <>
-      {problems.length > 0 && (
-        <section aria-labelledby="problems">
-          <h2 id="problems">{w.problems}</h2>
-          <div class="problems">
-            {problems.slice(0, PROBLEMS_MAX).map((problem, i) => (
-              <ProblemCard key={i} problem={problem} kind={kind} hasLink />
-            ))}
-          </div>
-          {problems.length > PROBLEMS_MAX && (
-            <p class="soft">{w.cutOff(PROBLEMS_MAX, problems.length)}</p>
-          )}
-        </section>
-      )}
-      <Application report={report} />
+      <Problems problems={report.problems} kind={kind} />
       <section aria-labelledby="members">
         <h2 id="members">{w.members}</h2>
         <div class="members card">
@@ -59,36 +45,6 @@ export function ClusterPage({
         <Charts samples={report.samples} now={report.now} />
       </div>
     </>
-  );
-}
-
-function Application({ report }: { report: ClusterReport }): JSX.Element | null {
-  const w = words.value;
-  if (report.application === undefined) return null;
-  const { active, release, lastFailure: last } = report.application;
-  const failure = last && (
-    <>
-      {w.application.failure(
-        w.ago(roughDuration(Math.max(0, report.now - last.at))),
-        visible(last.node),
-        visible(last.release),
-      )}
-      <p class="soft small">{visible(last.reason)}</p>
-    </>
-  );
-  const node =
-    active === null ? <span class="bad strong">{w.application.none}</span> : visible(active);
-  return (
-    <section aria-labelledby="application">
-      <h2 id="application">{w.application.title}</h2>
-      <div class="card">
-        <Table
-          label={w.application.title}
-          columns={[w.application.active, w.application.release, w.application.lastFailure]}
-          rows={[['application', node, release ? visible(release) : null, failure]]}
-        />
-      </div>
-    </section>
   );
 }
 

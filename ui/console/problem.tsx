@@ -1,13 +1,16 @@
 import type { JSX } from 'preact';
-import type { Problem, Session } from '../../src/shared/console/api.ts';
+import type { Problem } from '../../src/shared/console/api.ts';
 import { consoleUrl } from './api.ts';
 import { visible } from './bytes.ts';
 import { words } from './language.ts';
 import { Command } from './parts.tsx';
 import { href } from './route.ts';
+import type { AdviceKind } from './words/en.ts';
+
+const PROBLEMS_MAX = 20;
 
 /** A service does not know the URL under which the user reaches it, so its commands have a placeholder. */
-function withUrl(command: string): string {
+export function withUrl(command: string): string {
   const quoted = /^[\w:/.-]+$/.test(consoleUrl)
     ? consoleUrl
     : `'${consoleUrl.replaceAll("'", '%27')}'`;
@@ -16,9 +19,31 @@ function withUrl(command: string): string {
 
 interface CardProps {
   readonly problem: Problem;
-  readonly kind: Session['kind'];
+  readonly kind: AdviceKind;
   /** Links the problem of a job, or of a group, to the list of jobs. */
   readonly hasLink?: boolean;
+}
+
+export function Problems(props: {
+  readonly problems: readonly Problem[];
+  readonly kind: AdviceKind;
+}): JSX.Element | null {
+  const { problems, kind } = props;
+  const w = words.value;
+  if (problems.length === 0) return null;
+  return (
+    <section aria-labelledby="problems">
+      <h2 id="problems">{w.problems}</h2>
+      <div class="problems">
+        {problems.slice(0, PROBLEMS_MAX).map((problem, i) => (
+          <ProblemCard key={i} problem={problem} kind={kind} hasLink />
+        ))}
+      </div>
+      {problems.length > PROBLEMS_MAX && (
+        <p class="soft">{w.cutOff(PROBLEMS_MAX, problems.length)}</p>
+      )}
+    </section>
+  );
 }
 
 export function ProblemCard(props: CardProps): JSX.Element {

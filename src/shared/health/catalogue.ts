@@ -520,7 +520,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     impact: 'impaired',
     meaning: 'The application of `kontiki run` serves on no node, so its requests wait.',
     advice:
-      "If it does not serve again soon, read what its start answers, and why earlier starts have failed. The command shows both, with the application's last output.",
+      "If it does not serve again soon, read what its start answers, and why earlier starts have failed. The console and `kontiki status` show both, with the application's last output.",
     command: plain('kontiki status'),
   },
   RELEASE_FAILED: {
@@ -529,7 +529,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     impact: 'degraded',
     meaning: "The node's new release of the application has failed, so the node is not ready.",
     advice:
-      'Deploy a corrected release or the previous one, or restart the node to try again. The command shows why it has failed.',
+      "Deploy a corrected release or the previous one, or restart the node to try again. The console and `kontiki status` list the failure, with the application's last output.",
     command: plain('kontiki status'),
   },
   ROLLOUT_UNFINISHED: {

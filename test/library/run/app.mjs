@@ -18,11 +18,15 @@ if (IS_BROKEN) {
   console.error(process.env.LAST_WORDS ?? 'no table');
   process.exit(3);
 }
+if (process.env.FIRST_WORDS) console.log(process.env.FIRST_WORDS);
 await pause(Number(BOOT_MS ?? 0));
 
 let isHung = false;
 const routes = {
-  health: () => 'up',
+  health() {
+    if (process.env.IS_UNREADY) throw new Error('no connection to the mail server');
+    return 'up';
+  },
   add: name =>
     db
       .prepare(

@@ -1,4 +1,8 @@
 import type { ClusterReport, Problem, Session } from '../../../src/shared/console/api.ts';
+import { enApplication } from './en-application.ts';
+
+/** The kind of cluster for which advice is written. */
+export type AdviceKind = Session['kind'] | 'run';
 
 const plural = (n: number, noun: string) =>
   `${n.toLocaleString('en')} ${noun}${n === 1 ? '' : 's'}`;
@@ -8,7 +12,14 @@ export const en = {
   otherLanguage: '中文',
   theme: 'Switch between light and dark',
   pages: 'Pages',
-  tabs: { jobs: 'Jobs', cluster: 'Cluster', data: 'Data', locks: 'Locks', leases: 'Leases' },
+  tabs: {
+    application: 'Application',
+    jobs: 'Jobs',
+    cluster: 'Cluster',
+    data: 'Data',
+    locks: 'Locks',
+    leases: 'Leases',
+  },
   readOnly: 'read-only',
   loading: 'Loading…',
   units: { day: 'days', hour: 'h', minute: 'min', second: 's', millisecond: 'ms' },
@@ -36,8 +47,7 @@ export const en = {
   password: 'Password',
 
   sentence: (report: ClusterReport) => report.sentence,
-  explain: (problem: Problem, _kind: Session['kind']): Pick<Problem, 'meaning' | 'advice'> =>
-    problem,
+  explain: (problem: Problem, _kind: AdviceKind): Pick<Problem, 'meaning' | 'advice'> => problem,
   cause: 'Cause:',
   problems: 'Problems',
   problemCount: (n: number) => plural(n, 'problem'),
@@ -74,15 +84,7 @@ export const en = {
   memory: 'Memory',
   ofLimit: (limit: string) => `of ${limit}`,
   notDrawn: (n: number) => `and ${plural(n, 'more member')} without a vote`,
-  application: {
-    title: 'Application',
-    active: 'Active node',
-    none: 'none',
-    release: 'Release',
-    lastFailure: 'Last failure',
-    failure: (ago: string, node: string, release: string) =>
-      `${ago} on ${node}${release && `, release ${release}`}`,
-  },
+  application: enApplication,
   statements: {
     run: 'Statements that took the most time',
     hold: 'Longest holders of the write lock, by first statement',

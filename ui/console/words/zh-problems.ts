@@ -1,6 +1,7 @@
 // The meanings and advice of src/shared/health/catalogue.ts in Chinese.
 
-import type { Problem, ProblemName, Session } from '../../../src/shared/console/api.ts';
+import type { Problem, ProblemName } from '../../../src/shared/console/api.ts';
+import type { AdviceKind } from './en.ts';
 
 /** The advice for a library follows that for a server, where they differ. */
 type Entry = readonly [meaning: string, advice: string, libraryAdvice?: string];
@@ -145,11 +146,11 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   APPLICATION_DOWN: [
     'kontiki run 的应用没有在任何节点上提供服务，请求正在等待。',
-    '启动或故障切换期间这是正常现象。否则请用下面的命令查看最近一次失败的启动，应用的输出在该节点的日志中。',
+    '如果应用没有很快恢复服务，请在控制台或 kontiki status 中查看其启动的响应，以及之前的启动失败的原因和应用最后的输出。',
   ],
   RELEASE_FAILED: [
     '该节点上应用的新发布版本运行失败，因此节点未就绪。',
-    '请部署修正后的版本或上一个版本，或重启该节点以重试。下面的命令会显示失败原因。',
+    '请部署修正后的版本或上一个版本，或重启该节点以重试。控制台和 kontiki status 会列出这次失败及应用最后的输出。',
   ],
   ROLLOUT_UNFINISHED: [
     '拥有可运行的应用发布版本的节点太少，这些节点一旦故障，请求就会等待。',
@@ -229,14 +230,25 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
 };
 
+/** The advice under `kontiki run`, where it differs from a library's. */
+const UNDER_RUN: Partial<Record<ProblemName, string>> = {
+  NO_QUORUM:
+    '请启动已停止的节点，或修复网络。如果多数磁盘已永久丢失，请从一个节点恢复：docs/operate/recovery.md。',
+  MEMBER_UNREACHABLE:
+    '重启期间这是正常现象。否则请启动该节点，或修复它的网络。如果它无法启动，请参阅 docs/operate/recovery.md。',
+  LEADER_FLAPPING:
+    '请排查磁盘过慢、CPU 限流和丢包。机器较慢时请在所有节点上调大 --election-timeout。',
+  WRITES_STALLED: '请检查各节点的磁盘和 CPU，以及节点之间的网络。',
+  BACKUP_FAILING:
+    '请确认所有节点的 KONTIKI_BACKUP 相同，且该存储桶或目录可以访问、接受节点的凭据并有剩余空间。保存会自动重试。',
+};
+
 /** A problem that only a newer member knows stays in English. */
-export function explain(
-  problem: Problem,
-  kind: Session['kind'],
-): Pick<Problem, 'meaning' | 'advice'> {
+export function explain(problem: Problem, kind: AdviceKind): Pick<Problem, 'meaning' | 'advice'> {
   const entry = PROBLEMS[problem.name] as Entry | undefined;
   if (entry === undefined) return problem;
   const [meaning, advice, libraryAdvice = advice] = entry;
   if (problem.count !== undefined) return { meaning, advice: FOR_GROUP };
-  return { meaning, advice: kind === 'library' ? libraryAdvice : advice };
+  const underRun = kind === 'run' && UNDER_RUN[problem.name];
+  return { meaning, advice: underRun || (kind === 'server' ? advice : libraryAdvice) };
 }

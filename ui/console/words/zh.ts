@@ -1,5 +1,6 @@
 import type { ClusterReport } from '../../../src/shared/console/api.ts';
 import type { Words } from './en.ts';
+import { zhApplication } from './zh-application.ts';
 import { explain } from './zh-problems.ts';
 
 /** The sentences of src/shared/health/verdict.ts, by the worst problem. */
@@ -36,7 +37,14 @@ export const zh: Words = {
   otherLanguage: 'English',
   theme: '切换浅色或深色',
   pages: '页面',
-  tabs: { jobs: '任务', cluster: '集群', data: '数据', locks: '锁', leases: '租约' },
+  tabs: {
+    application: '应用',
+    jobs: '任务',
+    cluster: '集群',
+    data: '数据',
+    locks: '锁',
+    leases: '租约',
+  },
   readOnly: '只读',
   loading: '加载中…',
   units: { day: '天', hour: '小时', minute: '分钟', second: '秒', millisecond: '毫秒' },
@@ -98,14 +106,7 @@ export const zh: Words = {
   memory: '内存',
   ofLimit: limit => `上限 ${limit}`,
   notDrawn: n => `另有 ${n} 个不参与投票的成员`,
-  application: {
-    title: '应用',
-    active: '活动节点',
-    none: '无',
-    release: '发布版本',
-    lastFailure: '最近一次失败',
-    failure: (ago, node, release) => `${ago}，节点 ${node}${release && `，发布版本 ${release}`}`,
-  },
+  application: zhApplication,
   statements: {
     run: '总耗时最多的语句',
     hold: '持有写锁最久的事务（按首条语句）',

@@ -1,0 +1,283 @@
+// The page of `kontiki run` below its summary: problems, the application and its start, nodes, failures and traffic.
+
+import type { ComponentChildren, JSX } from 'preact';
+import { shellWord } from '../../src/core/base/shell-word.ts';
+import type {
+  ApplicationNode,
+  ApplicationStart,
+  ApplicationStatus,
+  ClusterReport,
+} from '../../src/shared/console/api.ts';
+import { visible } from './bytes.ts';
+import { clockTime, count, duration, roughDuration, size, words } from './language.ts';
+import { Command, Table } from './parts.tsx';
+import { Problems, withUrl } from './problem.tsx';
+
+interface Props {
+  readonly report: ClusterReport;
+  readonly status: ApplicationStatus;
+}
+
+/** The headline of a cluster with an application. */
+export function applicationSentence(report: ClusterReport, status: ApplicationStatus): string {
+  const w = words.value;
+  const cause = report.problems[0]?.name;
+  if (cause === 'NO_QUORUM') return w.application.noQuorum(report.votersUp, report.voters);
+  if (cause === 'APPLICATION_DOWN') return w.application.down(status.start ?? {});
+  const works = report.state === 'healthy' || report.state === 'fragile';
+  return works ? w.application.serves(report) : w.sentence(report);
+}
+
+export function ApplicationPage({ report }: { report: ClusterReport }): JSX.Element | null {
+  const status = report.application;
+  if (status === undefined) return null;
+  const problems = report.problems
+    .filter(({ name }) => name !== 'APPLICATION_DOWN' || status.start === null)
+    // This page has all that the command would show.
+    .map(one => (one.command?.startsWith('kontiki status') ? { ...one, command: null } : one));
+  return (
+    <>
+      {status.start && <Start start={status.start} previous={status.release} now={report.now} />}
+      <Problems problems={problems} kind="run" />
+      <Overview report={report} status={status} />
+      <Nodes report={report} status={status} />
+      <Failures report={report} status={status} />
+      <Traffic report={report} status={status} />
+    </>
+  );
+}
+
+function Section(props: { id: string; title: string; children: ComponentChildren }): JSX.Element {
+  return (
+    <section class={props.id} aria-labelledby={props.id}>
+      <h2 id={props.id}>{props.title}</h2>
+      {props.children}
+    </section>
+  );
+}
+
+function Fact(props: {
+  readonly label: string;
+  readonly value: string | null;
+  readonly notes?: readonly (string | null | false)[];
+  readonly isBad?: boolean;
+}): JSX.Element {
+  return (
+    <div>
+      <dt class="label">{props.label}</dt>
+      <dd class={props.isBad ? 'value bad' : 'value'}>{props.value ?? '–'}</dd>
+      {props.notes?.filter(Boolean).map((note, i) => (
+        <dd key={i} class="soft small">
+          {note}
+        </dd>
+      ))}
+    </div>
+  );
+}
+
+/** The nodes' clocks may differ a little, so no time is shown as being in the future. */
+function ago(at: number, now: number): string {
+  return words.value.ago(roughDuration(now - at));
+}
+
+function Overview({ report, status }: Props): JSX.Element {
+  const w = words.value.application;
+  const { active, release, since, backups } = status;
+  const at = backups?.restorableAt ?? null;
+  const fails = report.problems.some(({ name }) => name === 'BACKUP_FAILING');
+  const backupNote = fails
+    ? w.backupFails
+    : backups
+      ? at !== null && w.backupFollows
+      : w.setLocation;
+  return (
+    <Section id="application" title={w.title}>
+      <dl class="facts card">
+        <Fact label={w.active} value={visible(active ?? w.none)} isBad={active === null} />
+        <Fact
+          label={active === null ? w.lastRelease : w.release}
+          value={release ? visible(release) : null}
+        />
+        <Fact
+          label={w.since}
+          value={since === null ? null : clockTime(since)}
+          notes={[since !== null && ago(since, report.now)]}
+        />
+        <Fact
+          label={w.backups}
+          value={at !== null ? clockTime(at) : backups ? w.noBackupYet : w.noLocation}
+          notes={[at !== null && ago(at, report.now), backupNote]}
+          isBad={fails}
+        />
+      </dl>
+    </Section>
+  );
+}
+
+function Start(props: {
+  start: ApplicationStart;
+  previous: string | null;
+  now: number;
+}): JSX.Element {
+  const w = words.value.application;
+  const { start, previous, now } = props;
+  const { release, node, since, step, answer, limitMs, output } = start;
+  return (
+    <section class="start problem critical" aria-labelledby="start">
+      <h2 id="start">{visible(w.starting(release, node, roughDuration(now - since)))}</h2>
+      <p class="strong">{answer?.status ? w.readyAnswers(answer.status) : w.steps[step]}</p>
+      {answer && <p class="detail">{visible(answer.text)}</p>}
+      {step !== 'preparing' && <Output lines={output} />}
+      <p class="soft">
+        {w.startLimit(roughDuration(limitMs))}{' '}
+        {previous && previous !== release && visible(w.endStart(node, previous))}
+      </p>
+    </section>
+  );
+}
+
+function Output({ lines }: { lines: readonly string[] | null }): JSX.Element {
+  const w = words.value.application;
+  if (!lines?.length) return <p class="soft small">{lines ? w.noOutput : w.outputGone}</p>;
+  return (
+    <figure class="output">
+      <figcaption class="label">{w.output}</figcaption>
+      <pre class="detail">{visible(lines.join('\n'), true)}</pre>
+    </figure>
+  );
+}
+
+function Nodes({ report, status }: Props): JSX.Element {
+  const { node, role, application: w } = words.value;
+  const nodes = status.nodes.toSorted((a, b) =>
+    a.name.localeCompare(b.name, 'en', { numeric: true }),
+  );
+  const successor = nodes.find(
+    one =>
+      one.role === 'standby' && one.isReady && one.release === status.release && !one.lacksRoom,
+  );
+  return (
+    <Section id="nodes" title={w.nodes}>
+      <div class="card">
+        <Table
+          label={w.nodes}
+          columns={[node, role, w.release, w.ready, w.room]}
+          rows={nodes.map(one => nodeCells(one, report.self, status))}
+        />
+        {status.active !== null && successor !== undefined && (
+          <div class="move">
+            <p class="soft small">{w.move}</p>
+            <Command
+              text={withUrl(`kontiki transfer-leader ${shellWord(successor.name)} --url URL`)}
+            />
+          </div>
+        )}
+      </div>
+    </Section>
+  );
+}
+
+function nodeCells(node: ApplicationNode, self: string, status: ApplicationStatus) {
+  const w = words.value.application;
+  const { id, name, role, release, isReady, unready, freeBytes, lacksRoom } = node;
+  const tone = { active: 'good strong', unreachable: 'bad strong', standby: '' }[role as string];
+  const cell = (text: string, note: string | null | false, className = '') => (
+    <>
+      <span class={className}>{text}</span>
+      {note && <p class="soft small">{note}</p>}
+    </>
+  );
+  const isOther = status.active !== null && release !== status.release;
+  return [
+    id,
+    <>
+      <b>{visible(name)}</b> {id === self && <span class="tag">{w.thisNode}</span>}
+    </>,
+    cell(w.roles[role], null, tone ?? 'busy strong'),
+    release ? cell(visible(release), isOther && w.otherRelease) : null,
+    isReady === null
+      ? null
+      : cell(isReady ? w.yes : w.no, unready && w.unready[unready], isReady ? '' : 'bad strong'),
+    freeBytes === null
+      ? null
+      : cell(size(freeBytes), lacksRoom && w.lacksRoom, lacksRoom ? 'bad strong' : ''),
+  ] as const;
+}
+
+function Failures({ report, status }: Props): JSX.Element {
+  const w = words.value.application;
+  const { failures, active } = status;
+  const total = failures.reduce((sum, one) => sum + one.count, 0);
+  return (
+    <Section id="failures" title={total === 0 ? w.failures : `${w.failures} (${count(total)})`}>
+      {total === 0 && <p class="empty">{w.noFailures}</p>}
+      {failures.map(({ release, count, node, at, hasServed, reason, output }) => (
+        <article key={release} class="failure card">
+          <h3>
+            {visible(w.failuresOf(release, count))}{' '}
+            {active !== null && release === status.release && (
+              <span class="tag">{w.servesNow}</span>
+            )}
+          </h3>
+          <p class="soft">
+            {w.lastFailure(`${ago(at, report.now)} (${clockTime(at)})`, visible(node))}{' '}
+            {hasServed !== undefined && (hasServed ? w.failedRun : w.failedStart)}
+          </p>
+          <p class="detail bad">{visible(reason)}</p>
+          <Output lines={output} />
+        </article>
+      ))}
+    </Section>
+  );
+}
+
+function Traffic({ report, status }: Props): JSX.Element {
+  const w = words.value.application;
+  const { requests, held, waiting, refused, failed, answers, waitMs, batches, paths } =
+    status.traffic;
+  const slows = (path: string) =>
+    report.problems.some(({ name, subject }) => name === 'FILE_SLOWS_ANSWERS' && subject === path);
+  return (
+    <Section id="traffic" title={w.traffic}>
+      <dl class="facts card">
+        <Fact label={w.requests} value={count(requests)} />
+        <Fact
+          label={w.held}
+          value={count(held)}
+          notes={[w.waiting(count(waiting))]}
+          isBad={waiting > 0 && status.active === null}
+        />
+        <Fact
+          label={w.unanswered}
+          value={count(refused + failed)}
+          notes={[refused + failed > 0 && w.byStatus(count(refused), count(failed))]}
+          isBad={refused + failed > 0}
+        />
+        <Fact
+          label={w.wait}
+          value={answers === 0 ? null : duration(waitMs / answers)}
+          notes={[w.perAnswer]}
+        />
+        <Fact label={w.batches} value={count(batches)} notes={[w.ofWrites]} />
+      </dl>
+      {paths.length > 0 && (
+        <div class="card">
+          <h3>{w.paths}</h3>
+          <Table
+            label={w.paths}
+            columns={[w.path, w.inBatches, w.bytes]}
+            rows={paths.map(one => [
+              one.path,
+              <>
+                <code>{visible(one.path)}</code>{' '}
+                {slows(one.path) && <span class="tag warning">{w.slows}</span>}
+              </>,
+              count(one.batches),
+              size(one.bytes),
+            ])}
+          />
+        </div>
+      )}
+    </Section>
+  );
+}

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus, for services that embed Kontiki and serve openMetrics(node). Each `job` is one service.
+# Alert rules for Prometheus, for services that embed Kontiki and serve openMetrics(node), and for `kontiki run`. Each `job` is one service.
 groups:
   - name: kontiki-library
     rules:
@@ -33,7 +33,8 @@ groups:
         annotations:
           summary: The nodes are in several clusters, so a job runs in each. Check service discovery.
       - alert: KontikiLeaderChangesOften
-        expr: max by (job) (increase(kontiki_node_leader_changes_total[15m])) > 20
+        # Under `kontiki run`, each deploy moves the leader several times, and LEADER_FLAPPING counts only the other changes.
+        expr: max by (job) (increase(kontiki_node_leader_changes_total[15m])) > 20 unless on (job) kontiki_application_serving
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -75,3 +76,33 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A timed backup is overdue. Check the store, and that every node has the option backups.
+  - name: kontiki-run
+    rules:
+      - alert: KontikiApplicationDown
+        # A node holds a request for two minutes. Raise it if your application takes longer than a minute to start.
+        expr: max by (job) (kontiki_application_serving) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The application serves on no node, so its requests wait. The console shows its start and its failures.
+      - alert: KontikiApplicationRestarts
+        expr: sum by (job) (increase(kontiki_application_failures_total[15m])) > 2.5
+        labels: { severity: warning }
+        annotations:
+          summary: The application keeps ending, or failing to start. The console shows its last output.
+      - alert: KontikiRequestsFail
+        expr: >-
+          sum by (job) (rate(kontiki_application_refused_requests_total[5m]) + rate(kontiki_application_failed_requests_total[5m]))
+          / sum by (job) (rate(kontiki_application_requests_total[5m])) > 0.01
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The launchers answer more than 1% of the requests with 502 or 503. Read the console and the active node's log.
+      - alert: KontikiReplicationSlow
+        expr: >-
+          sum by (job) (rate(kontiki_application_replication_wait_seconds_total[5m]))
+          / sum by (job) (rate(kontiki_application_answers_total[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Answers wait more than 100 ms for the replication. Check the disks, the network, and the files that the console lists.

@@ -7,6 +7,7 @@ import type {
   ApplicationStart,
   ApplicationStatus,
   ClusterReport,
+  ProblemName,
 } from '../../src/shared/console/api.ts';
 import { visible } from './bytes.ts';
 import { clockTime, count, duration, roughDuration, size, words } from './language.ts';
@@ -31,17 +32,22 @@ export function applicationSentence(report: ClusterReport, status: ApplicationSt
 export function ApplicationPage({ report }: { report: ClusterReport }): JSX.Element | null {
   const status = report.application;
   if (status === undefined) return null;
+  const has = (wanted: ProblemName) => report.problems.some(({ name }) => name === wanted);
+  // The start, or the lack of a quorum, says more than that problem.
+  const isExplained = status.start !== null || has('NO_QUORUM');
+  const failures = <Failures report={report} status={status} />;
   const problems = report.problems
-    .filter(({ name }) => name !== 'APPLICATION_DOWN' || status.start === null)
+    .filter(({ name }) => name !== 'APPLICATION_DOWN' || !isExplained)
     // This page has all that the command would show.
     .map(one => (one.command?.startsWith('kontiki status') ? { ...one, command: null } : one));
   return (
     <>
       {status.start && <Start start={status.start} previous={status.release} now={report.now} />}
       <Problems problems={problems} kind="run" />
+      {has('RELEASE_FAILED') && failures}
       <Overview report={report} status={status} />
       <Nodes report={report} status={status} />
-      <Failures report={report} status={status} />
+      {!has('RELEASE_FAILED') && failures}
       <Traffic report={report} status={status} />
     </>
   );
@@ -65,7 +71,7 @@ function Fact(props: {
   return (
     <div>
       <dt class="label">{props.label}</dt>
-      <dd class={props.isBad ? 'value bad' : 'value'}>{props.value ?? '–'}</dd>
+      <dd class={props.isBad ? 'bad' : ''}>{props.value ?? '–'}</dd>
       {props.notes?.filter(Boolean).map((note, i) => (
         <dd key={i} class="soft small">
           {note}
@@ -88,7 +94,7 @@ function Overview({ report, status }: Props): JSX.Element {
   const backupNote = fails
     ? w.backupFails
     : backups
-      ? at !== null && w.backupFollows
+      ? at !== null && active !== null && w.backupFollows
       : w.setLocation;
   return (
     <Section id="application" title={w.title}>
@@ -162,7 +168,7 @@ function Nodes({ report, status }: Props): JSX.Element {
         <Table
           label={w.nodes}
           columns={[node, role, w.release, w.ready, w.room]}
-          rows={nodes.map(one => nodeCells(one, report.self, status))}
+          rows={nodes.map(one => nodeCells(one, report, status))}
         />
         {status.active !== null && successor !== undefined && (
           <div class="move">
@@ -177,8 +183,13 @@ function Nodes({ report, status }: Props): JSX.Element {
   );
 }
 
-function nodeCells(node: ApplicationNode, self: string, status: ApplicationStatus) {
-  const w = words.value.application;
+function nodeCells(
+  node: ApplicationNode,
+  { self, members, now }: ClusterReport,
+  status: ApplicationStatus,
+) {
+  const { lastSeen, application: w } = words.value;
+  const ageMs = members.find(({ id }) => id === node.id)?.statusAgeMs ?? null;
   const { id, name, role, release, isReady, unready, freeBytes, lacksRoom } = node;
   const tone = { active: 'good strong', unreachable: 'bad strong', standby: '' }[role as string];
   const cell = (text: string, note: string | null | false, className = '') => (
@@ -193,7 +204,11 @@ function nodeCells(node: ApplicationNode, self: string, status: ApplicationStatu
     <>
       <b>{visible(name)}</b> {id === self && <span class="tag">{w.thisNode}</span>}
     </>,
-    cell(w.roles[role], null, tone ?? 'busy strong'),
+    cell(
+      w.roles[role],
+      role === 'unreachable' && ageMs !== null && lastSeen(ago(now - ageMs, now)),
+      tone ?? 'busy strong',
+    ),
     release ? cell(visible(release), isOther && w.otherRelease) : null,
     isReady === null
       ? null

@@ -8,7 +8,12 @@ const WINDOW_MS = 600_000;
 const SAMPLE_MS = 5000;
 const HEIGHT = 40;
 
-export function Charts({ samples, now }: { samples: readonly Sample[]; now: number }): JSX.Element {
+export function Charts(props: {
+  samples: readonly Sample[];
+  now: number;
+  latencyTitle: string;
+}): JSX.Element {
+  const { samples, now, latencyTitle } = props;
   const w = words.value;
   const shown = samples.filter(({ at }) => at > now - WINDOW_MS);
   const common = { samples: shown, end: shown.at(-1)?.at ?? now };
@@ -18,7 +23,7 @@ export function Charts({ samples, now }: { samples: readonly Sample[]; now: numb
       <h2 id="charts">{w.lastMinutes}</h2>
       <div class="charts card">
         <Chart {...common} title={w.writes} of="writesPerSecond" format={count} />
-        <Chart {...common} title={w.latency} of="latencyMs" format={duration} />
+        <Chart {...common} title={latencyTitle} of="latencyMs" format={duration} />
         <Chart
           {...common}
           title={w.leaderChanges}

@@ -42,7 +42,11 @@ export function ClusterPage({
       <Statements report={report} kind="hold" />
       <div class="pair">
         {members.length > 1 && <LinkMatrix members={members} />}
-        <Charts samples={report.samples} now={report.now} />
+        <Charts
+          samples={report.samples}
+          now={report.now}
+          latencyTitle={kind === 'run' ? w.application.waitHere : w.latency}
+        />
       </div>
     </>
   );

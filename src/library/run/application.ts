@@ -95,7 +95,10 @@ export class LocalApplication implements Application {
       this.#otherPorts = { ports: [...new Set(ports)], at: performance.now() };
     }
     const ports = this.#otherPorts.ports.filter(port => port !== this.port);
-    const seen = ports.length === 0 ? '' : `, but it listens on ${ports.join(' and ')}`;
+    const seen =
+      ports.length === 0
+        ? '. It may still be starting, or hang'
+        : `, but it listens on ${ports.join(' and ')}`;
     const text = `nothing listens on port ${this.port} of loopback${seen}. The application must listen on $PORT. If it takes a flag or another variable, pass $PORT on with sh -c`;
     return { status: null, text };
   }

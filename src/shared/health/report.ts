@@ -149,9 +149,9 @@ export interface LinkRow extends Pick<LinkStatus, 'state' | 'problem' | 'roundTr
 /** The measurements of the five seconds before `at`. */
 export interface Sample {
   readonly at: number;
-  /** In the whole cluster. */
+  /** In the whole cluster. Under `kontiki run`, the batches of the application's writes. */
   readonly writesPerSecond: number;
-  /** The mean duration of the writes that this member has served; null if there were none. */
+  /** The mean duration of the writes that this member has served; null if there were none. Under `kontiki run`, the answers' wait for the replication. */
   readonly latencyMs: number | null;
   readonly leaderChanges: number;
   /** Those that follow from a deploy or a move under `kontiki run`. Missing if there are none. */

@@ -2,7 +2,8 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { kontiki, Launchers } from './launchers.ts';
 
 const POLL = { timeout: 60_000, interval: 200 };
@@ -50,6 +51,11 @@ test('failing backups are not healthy, and the log is JSON', async () => {
   await member.call('add', 'a');
   await expect.poll(restorableAt, POLL).toBeGreaterThanOrEqual(writtenAt);
   expect((await member.report())!.health).toBe('healthy');
+  const [time, copy] = [new Date(await restorableAt()).toISOString(), join(member.folder, 'copy')];
+  expect(await kontiki(['backup', 'export', location, time, copy])).toMatchObject({ code: 0 });
+  const exported = new (sqlite().DatabaseSync)(copy);
+  onTestFinished(() => exported.close());
+  expect(exported.prepare('SELECT value FROM counters').all()).toEqual([{ value: 1 }]);
 
   fs.renameSync(location, `${location}.gone`);
   fs.writeFileSync(location, '');

@@ -1,5 +1,5 @@
-// The rules of docs/library-alerts.yml, evaluated by promtool over the metrics of instances in virtual time. A scrape
-// every virtual second counts as one a minute.
+// The rules of docs/library-alerts.yml, evaluated by promtool over the metrics of instances and launchers in virtual time.
+// A scrape every virtual second counts as one a minute.
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openMetrics } from '../../../src/library/entry/index.ts';
 import { type Node, Service } from '../../library/instances/virtual-service.ts';
+import { applicationOf, serving } from '../../library/run/scenes.ts';
+import type { VirtualLaunchers } from '../../library/run/virtual-launchers.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { hasProgram } from '../../support/requirements.ts';
 
@@ -96,23 +98,89 @@ const STORIES: [name: string, firing: string[], story: Story][] = [
   ],
 ];
 
+/** Its function is called before each scrape. */
+const RUN_STORIES: [
+  name: string,
+  firing: string[],
+  step: (world: VirtualLaunchers, minute: number) => unknown,
+][] = [
+  [
+    'an application that crashes once',
+    [],
+    (world, minute) => {
+      world.counts.requests += 1000;
+      world.counts.answers += 1000;
+      world.counts.waitMs += 5000;
+      if (minute !== 5) return;
+      world.counts.failed += 200;
+      applicationOf(world.active!).crash(1);
+      return world.clock.advance(1000);
+    },
+  ],
+  [
+    'an application whose answers wait and fail, and that crashes three times',
+    ['RequestsFail', 'ReplicationSlow', 'ApplicationRestarts'],
+    async (world, minute) => {
+      world.counts.requests += 100;
+      world.counts.failed += 2;
+      world.counts.answers += 98;
+      world.counts.waitMs += 20_000;
+      if (![5, 8, 11].includes(minute)) return;
+      applicationOf(world.active!).crash(1);
+      await world.clock.advance(3000);
+    },
+  ],
+  [
+    'the loss of the active node and of a standby',
+    ['ApplicationDown', 'NoLeader', 'Outage', 'Degraded'],
+    async (world, minute) => {
+      if (minute === 2)
+        for (const one of [world.standbys[0]!, world.active!]) await world.kill(one);
+    },
+  ],
+];
+
 test('every rule has a story', () => {
-  expect(new Set(STORIES.flatMap(([, firing]) => firing))).toEqual(new Set(ALL));
+  const firing = [...STORIES, ...RUN_STORIES].flatMap(story => story[1]);
+  expect(new Set(firing)).toEqual(new Set(ALL));
 });
 
 test.skipIf(!hasPromtool).each(STORIES)('%s', { timeout: 60_000 }, async (_, firing, story) => {
   const service = new Service();
   const nodes = [] as Node[];
   const step = await story(service, nodes);
+  await expectAlerts(firing, service.clock, async () => {
+    await step?.();
+    return openMetrics(...nodes.filter(node => node.health().isLive));
+  });
+});
+
+test.skipIf(!hasPromtool).each(RUN_STORIES)('%s', { timeout: 60_000 }, async (_, firing, step) => {
+  await using world = await serving();
+  await expectAlerts(firing, world.clock, async minute => {
+    await step(world, minute);
+    const running = world.machines.filter(({ process }) => process !== null);
+    return running.map(({ id }) => openMetrics(world.cluster.node(id))).join('');
+  });
+});
+
+async function expectAlerts(
+  firing: readonly string[],
+  clock: { advance(ms: number): Promise<unknown> },
+  scrape: (minute: number) => Promise<string>,
+): Promise<void> {
   const series = new Map<string, string[]>();
   for (let minute = 0; minute <= MINUTES; minute++) {
-    await step?.();
-    const text = openMetrics(...nodes.filter(node => node.health().isLive));
+    const text = await scrape(minute);
     for (const [, name, value] of text.matchAll(/^(kontiki.*)\} (\S+)$/gm)) {
       const key = `${name},job="orders"}`;
-      series.set(key, [...(series.get(key) ?? Array(minute).fill('_')), value!]);
+      const before = series.get(key) ?? [];
+      const gap = Array.from({ length: minute - before.length }, (_, i) =>
+        i === 0 && before.length > 0 ? 'stale' : '_',
+      );
+      series.set(key, [...before, ...gap, value!]);
     }
-    await service.clock.advance(1000);
+    await clock.advance(1000);
   }
   const fires = (name: string) => ({
     expr: `group(count_over_time(ALERTS{alertname="Kontiki${name}",alertstate="firing"}[1h]))`,
@@ -130,4 +198,4 @@ test.skipIf(!hasPromtool).each(STORIES)('%s', { timeout: 60_000 }, async (_, fir
   writeFileSync(join(dir, 'test.yml'), JSON.stringify({ rule_files: [RULES], tests }));
   const run = spawnSync('promtool', ['test', 'rules', join(dir, 'test.yml')], { encoding: 'utf8' });
   expect(run.status, run.stdout + run.stderr).toBe(0);
-});
+}

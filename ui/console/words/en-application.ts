@@ -29,6 +29,7 @@ export const enApplication = {
       : `Requests wait while ${named(release)} starts.`,
   noQuorum: (up: number, all: number) =>
     `The application is down: only ${up} of ${all} nodes can be reached from here.`,
+  waitHere: 'Wait for replication on this node',
   seenBy: (name: string) => `Seen by ${name}`,
 
   title: 'Application',
@@ -37,7 +38,7 @@ export const enApplication = {
   release: 'Release',
   lastRelease: 'Release that served last',
   since: 'Since',
-  backups: 'Backups can restore up to',
+  backups: 'Backed up until',
   noLocation: 'no backups',
   setLocation: 'Give all nodes KONTIKI_BACKUP.',
   noBackupYet: 'no backup yet',
@@ -55,7 +56,7 @@ export const enApplication = {
   startLimit: (time: string) =>
     `Unless it is ready within ${time} (--start-timeout), the start fails.`,
   endStart: (node: string, release: string) =>
-    `To end the wait now, stop ${node}, or restart it with release ${release}. That release then serves again, on unchanged data.`,
+    `To end the wait now, restart ${node} with release ${release}. That release then serves again, on unchanged data.`,
   output: "The application's last output",
   noOutput: 'No output of the application is known.',
   outputGone: "The output is no longer in the nodes' memory. That node's log has it.",
@@ -95,7 +96,7 @@ export const enApplication = {
 
   traffic: 'Traffic in the last minute',
   requests: 'Requests',
-  held: 'Held while none served',
+  held: 'Held requests',
   waiting: (n: string) => `${n} waiting now`,
   unanswered: 'Refused or failed',
   byStatus: (refused: string, failed: string) => `${refused} with 503, ${failed} with 502`,

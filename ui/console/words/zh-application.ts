@@ -24,6 +24,7 @@ export const zhApplication: typeof enApplication = {
       ? '请求在等待：应用没有在任何节点上提供服务。'
       : `请求在等待：${named(release)}正在启动。`,
   noQuorum: (up, all) => `应用不可用：本节点只能连通 ${all} 个节点中的 ${up} 个。`,
+  waitHere: '本节点等待复制的时间',
   seenBy: name => `来自 ${name} 的视角`,
 
   title: '应用',
@@ -48,7 +49,7 @@ export const zhApplication: typeof enApplication = {
   readyAnswers: status => `--ready 返回 ${status}，而启动需要 2xx。`,
   startLimit: time => `如果 ${time}（--start-timeout）内仍未就绪，启动即告失败。`,
   endStart: (node, release) =>
-    `如需立即结束等待，请停止 ${node}，或用发布版本 ${release} 重启它。该版本随后会恢复服务，数据不变。`,
+    `如需立即结束等待，请用发布版本 ${release} 重启 ${node}。该版本随后会恢复服务，数据不变。`,
   output: '应用最后的输出',
   noOutput: '没有应用的输出。',
   outputGone: '节点内存中已没有这些输出，请查看该节点的日志。',
@@ -87,7 +88,7 @@ export const zhApplication: typeof enApplication = {
 
   traffic: '最近一分钟的流量',
   requests: '请求',
-  held: '因无节点服务而等待',
+  held: '被暂缓的请求',
   waiting: n => `当前有 ${n} 个在等待`,
   unanswered: '被拒绝或失败',
   byStatus: (refused, failed) => `${refused} 个 503，${failed} 个 502`,

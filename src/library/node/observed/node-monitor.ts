@@ -139,13 +139,13 @@ export class NodeMonitor {
     const index = Math.max(0, ...statuses.map(({ status }) => status.commitIndex));
     if (this.#commitIndex > 0) this.#writes += Math.max(0, index - this.#commitIndex);
     this.#commitIndex = index;
-    const application = this.#parts.application();
+    const { count, ms } = meter.internalProposals;
     // The launchers renew their election several times a second, which is no write of the application.
-    const { count, ms } = application ? { count: 0, ms: 0 } : meter.internalProposals;
+    const totals = this.#parts.application()?.totals;
     return {
-      writes: application?.totals.batches ?? this.#writes,
-      timedWrites: meter.proposals + count,
-      timedWritesMs: 1000 * meter.proposalSeconds + ms,
+      writes: totals?.batches ?? this.#writes,
+      timedWrites: totals?.answers ?? meter.proposals + count,
+      timedWritesMs: totals?.waitMs ?? 1000 * meter.proposalSeconds + ms,
       leaderChanges: this.#leaderChanges,
       plannedChanges: this.#plannedChanges,
     };

@@ -78,7 +78,7 @@ const MODULES = {
     'server',
     'client',
   ],
-  sqlite: ['base', 'raft', 'members', 'node', 'storage'],
+  sqlite: ['base', 'raft', 'members', 'node', 'storage', 'wire'],
   frameworks: ['base', 'node', 'entry', 'coordination', 'console', 'health', 'sqlite'],
   app: ['base', 'node', 'entry', 'sqlite', 'frameworks'],
   run: [...BELOW_NODE, 'tls', 'console', 'node', 'entry', 'sqlite', 'frameworks', 'app'],

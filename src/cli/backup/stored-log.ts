@@ -103,6 +103,7 @@ async function search(
   for (const range of ranges) {
     const dates = datesAfter(range);
     for await (const statements of statementsIn(range, stored, sqliteReplay().unpack)) {
+      if (statements === null) throw usageError(ONLY_PAGES);
       for (const one of statements) {
         if (one.sql.startsWith(`UPDATE ${POINTER_TABLE} `)) throw usageError(ONLY_PAGES);
         // A statement with a wrong date may have run at any later time.

@@ -1,13 +1,27 @@
 // The bytes that announce and record cluster formats 5 to 13. Their commands are in json-shapes.txt.
 
 import { expect, test } from 'vitest';
+import type { Entry } from '../../../src/core/raft/types.ts';
 import { resultOf } from '../../../src/core/replica/driver/apply/apply-batch.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity } from '../../../src/core/storage/identity.ts';
 import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
 import { ByteReader, ByteWriter } from '../../../src/core/wire/bytes.ts';
 import { decodeEntries } from '../../../src/core/wire/entry.ts';
 import { decodeIntroduction, encodeIntroduction } from '../../../src/core/wire/introduction.ts';
-import { contentOf, stampedData } from '../../../src/library/node/formats/envelope.ts';
+import { timesIn } from '../../../src/library/node/backups/log/logged-transactions.ts';
+import {
+  contentOf,
+  directData,
+  stampedData,
+  type UserCommand,
+} from '../../../src/library/node/formats/envelope.ts';
+import {
+  applyPageCommand,
+  encodePageCommand,
+} from '../../../src/library/sqlite/import-export/page-command.ts';
+import type { StoredPart } from '../../../src/library/sqlite/import-export/page-parts.ts';
+import { sqliteReplay } from '../../../src/library/sqlite/machine/sqlite-database.ts';
+import { pageTables } from '../../support/page-tables.ts';
 
 const NODE = { cluster: 1, birth: 2, run: 3, address: 'a', returns: false, isLed: true, index: 4 };
 
@@ -53,4 +67,38 @@ test('the stamp of a command in format 13', () => {
   const hex = '0109ac02010000000200000003000000ffffffff37';
   expect(Buffer.from(stampedData(Uint8Array.of(0x37), stamp)).toString('hex')).toBe(hex);
   expect(contentOf(Buffer.from(hex, 'hex'))).toMatchObject({ stamp, command: { 0: 0x37 } });
+});
+
+test('the binary commands of `kontiki run` in format 13', () => {
+  const bytes = (hex: string) => Buffer.from(hex, 'hex');
+  const end = { format: 2, pageSize: 0, pageCount: 0, untidy: 1 };
+  const first = bytes('0102030405060708');
+  const parts: [StoredPart, string][] = [
+    [
+      { batch: 1, isStaged: true, end: null, pages: [[2 ** 28 + 1, first]] },
+      '010aac02' + '00010101' + '00818080800108' + '0102030405060708',
+    ],
+    [
+      { batch: 1, isStaged: true, end, pages: [[-2, bytes('')]] },
+      '010aac02' + '00020103' + '02000001' + '010200',
+    ],
+    [
+      { batch: 2, isStaged: false, end, pages: [[2 ** 28 + 1, bytes('01020304ff06070809')]] },
+      '010aac02' + '00030202' + '02000001' + '02818080800109' + '0404ff060708' + '010009' + '00',
+    ],
+  ];
+  using sql = pageTables();
+  for (const [i, [part, hex]] of parts.entries()) {
+    const stored = () => (part.isStaged ? undefined : first);
+    const command = encodePageCommand({ epoch: 0, sequence: i + 1 }, part, stored);
+    expect(Buffer.from(directData(command, 300)).toString('hex')).toBe(hex);
+    const entry = { kind: 'command', data: bytes(hex) } as unknown as Entry;
+    expect(timesIn(entry, sqliteReplay())).toEqual([300]);
+    expect(applyPageCommand(sql, (contentOf(entry.data) as UserCommand).command)).toBe(0);
+  }
+  expect(sql.pointer()).toEqual({ ...end, cluster: 0, epoch: 0, batch: 2, sequence: 3 });
+  expect(sql.rows()).toEqual([
+    ['268435457', 2, '01020304FF06070809'],
+    ['-2', 1, ''],
+  ]);
 });

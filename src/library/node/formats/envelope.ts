@@ -11,6 +11,7 @@
 //     1 7 command              a lock command in binary form (lock-command-codec.ts)
 //     1 8 alone json           a command of the write lock (node/transactions); `alone` is 1 if it needs a batch of its own
 //     1 9 time seed command    as the envelope 5, with a seed of 128 bits (stamp.ts)
+//     1 10 time command        a direct command: a write of the transaction engine without the write lock
 
 import { KontikiError } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
@@ -38,6 +39,7 @@ const KEYED = 6;
 const LOCK = 7;
 const TRANSACTION = 8;
 const WIDE_STAMPED = 9;
+const DIRECT = 10;
 /** The header of an internal command as text, to be encoded together with its JSON. */
 export const INTERNAL_PREFIX = String.fromCharCode(ENVELOPE, INTERNAL);
 const SCHEMA_PREFIX = utf8Of('{"kind":"schema"', INTERNAL_PREFIX);
@@ -111,8 +113,10 @@ export interface UserCommand {
   readonly stamp?: Stamp;
   /** The idempotency key. A command that has one also has a stamp. */
   readonly key?: string;
-  /** The command is for the write lock, and not for the machine's apply(). */
+  /** The command is for the table of transactions, and not for the machine's apply(). */
   readonly isTransaction?: true;
+  /** The proposer's time. Only a direct command has it. */
+  readonly directAt?: number;
 }
 
 /** The decoded data of a log entry. */
@@ -185,6 +189,17 @@ export function transactionData(command: Uint8Array, runsAlone: boolean): Uint8A
   });
 }
 
+export function directData(command: Uint8Array, time: number): Uint8Array {
+  return framed(command, writer => {
+    writer.u8(DIRECT);
+    writer.varint(time);
+  });
+}
+
+export function isDirectCommand(data: Uint8Array): boolean {
+  return data[0] === ENVELOPE && data[1] === DIRECT;
+}
+
 /** Whether a durable machine must get the command as a batch of its own. A table rebuild needs a whole transaction of SQLite. */
 export function runsAlone(data: Uint8Array): boolean {
   if (isTransaction(data)) return data[2] === 1;
@@ -243,7 +258,12 @@ export function contentOf(data: Uint8Array): Content {
     return wrapped(data, reader, { key: jsonCodec.decode(reader.bytes()) as string });
   if (kind === TRANSACTION)
     return { note: null, version: 1, command: data.subarray(3), fence: null, isTransaction: true };
-  if (kind > WIDE_STAMPED) throw newerCommand(`kind ${kind}`);
+  if (kind === DIRECT) {
+    const directAt = reader.varint();
+    const command = reader.raw(reader.remaining);
+    return { note: null, version: 1, command, fence: null, isTransaction: true, directAt };
+  }
+  if (kind > DIRECT) throw newerCommand(`kind ${kind}`);
   const version = kind === VERSIONED ? reader.varint() : 1;
   const rest = data.subarray(data.length - reader.remaining);
   if (kind !== INTERNAL) return { note: null, version, command: rest, fence: null };
@@ -283,7 +303,8 @@ export function isVersionedCommand(data: Uint8Array): boolean {
 }
 
 export function isStamped(data: Uint8Array): boolean {
-  if (data[0] !== ENVELOPE || data[1]! < FENCED || data[1] === LOCK) return false;
+  if (data[0] !== ENVELOPE || data[1]! < FENCED || data[1] === LOCK || isDirectCommand(data))
+    return false;
   return data[1]! >= STAMPED || (contentOf(data) as UserCommand).stamp !== undefined;
 }
 

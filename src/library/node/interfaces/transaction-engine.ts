@@ -44,4 +44,9 @@ export interface TransactionEngine<D extends Draft = Draft> {
   pack(transactions: readonly Writes[]): unknown;
   /** Repeats packed transactions. Throws if one does not go as it did in its draft. */
   repeat(packed: unknown): void;
+  /**
+   * Applies a command that has neither a draft nor the write lock, because it checks its own conditions. It must change nothing
+   * that the writes of a concurrent draft depend on. Returns the reply.
+   */
+  applyDirect?(command: Uint8Array): number;
 }

@@ -1,7 +1,15 @@
-// Writes the batches of one epoch. A batch of one part overwrites its pages in one transaction. A larger one adds rows that
-// count only once its last transaction moves the pointer, and the rows that they replace are deleted later. Each written
-// row gets its batch, by which the standbys find it (rule 20).
+// Writes the batches of one epoch. A batch of one part overwrites its pages. A larger one adds rows that count only once its
+// last part moves the pointer, and the rows that they replace are deleted later. Each written row gets its batch, by which the
+// standbys find it (rule 20).
+//
+// A part is a binary command, or a drafted transaction if it has a change of the roster or the cluster's format is 12.
 
+import { ADD_SEQUENCE, PAGE_COMMAND_FORMAT } from '../../sqlite/import-export/page-command.ts';
+import {
+  type Statements,
+  type StoredPart,
+  writePart,
+} from '../../sqlite/import-export/page-parts.ts';
 import {
   type FileSize,
   formatOf,
@@ -12,8 +20,9 @@ import {
   type RowKey,
 } from '../../sqlite/import-export/page-tables.ts';
 import type { RosterChange } from '../decisions/roster.ts';
-import { changeRoster, type RunState, type Statements } from './run-state.ts';
-import { deleteRowsOf, deleting, PAGES, tidyStep } from './tidying.ts';
+import { Deposed, PartSender } from './part-sender.ts';
+import { changeRoster, type RunState } from './run-state.ts';
+import { deleteRowsOf, deleting, tidyStep } from './tidying.ts';
 
 /** Pages that fit one transaction. A later page replaces an earlier one with its number. */
 export interface Part {
@@ -26,20 +35,17 @@ export interface Part {
   readonly mustLand?: boolean;
 }
 
-/** The changes from one state of the data to a later one. It has no part if there are none. */
+/**
+ * The changes from one state of the data to a later one. It has no part if there are none.
+ *
+ * When the iterator resumes after a part, that part's bytes were copied, so their buffer may be reused. But it and the two parts
+ * before it may not be committed yet, unless it has `mustLand`. After the last part the iterator is not resumed, but closed: if
+ * write() succeeds, all parts are in the local state by then.
+ */
 export type Batch = AsyncIterable<Part>;
 
-export class Deposed extends Error {
-  constructor() {
-    super('another node has taken over');
-  }
-}
+export { Deposed };
 
-const ADD = `REPLACE INTO ${PAGES} VALUES (?, ?, ?)`;
-const OVERWRITE = `UPDATE ${PAGES} SET bytes = ?, batch = ? WHERE rowid =
-  (SELECT rowid FROM ${PAGES} WHERE number = ? ORDER BY batch DESC LIMIT 1)`;
-const DELETE_OLDER = `DELETE FROM ${PAGES} WHERE number = ? AND batch < ?`;
-const MOVE = `UPDATE ${POINTER_TABLE} SET format = ?, batch = ?, pageSize = ?, pageCount = ?, untidy = ?`;
 const DELETE_UNCOMMITTED = deleting('batch > ?');
 
 export class PageWriter {
@@ -49,6 +55,8 @@ export class PageWriter {
   readonly #state: RunState;
   readonly #signal: AbortSignal;
   #pointer: Pointer;
+  /** Null until the first binary command. */
+  #sender: PartSender | null = null;
   /** What the rows up to this one have made obsolete is deleted. */
   #tidiedTo: RowKey | null = null;
 
@@ -72,6 +80,7 @@ export class PageWriter {
     }, signal);
     if (pointer === null) throw new Deposed();
     const writer = new PageWriter(state, pointer, signal);
+    // It also reads the pointer again, which a command of the previous epoch may have moved before the claim's commit.
     await writer.discard();
     return writer;
   }
@@ -91,26 +100,34 @@ export class PageWriter {
   async write(batch: Batch, alongside?: RosterChange): Promise<boolean> {
     const number = this.#pointer.batch + 1;
     let isStaged = false;
-    for await (const { pages, size, shrinks = false } of batch) {
+    for await (const { pages, size, shrinks = false, mustLand } of batch) {
       if (size !== undefined) {
-        await this.#commit(number, { pages, size, shrinks }, isStaged, alongside);
+        const end = this.#endOf(size, isStaged || shrinks);
+        this.isInDoubt = true;
+        await this.#send({ batch: number, pages, isStaged, end }, alongside);
+        await this.#sender?.landed();
+        this.isInDoubt = false;
+        this.#pointer = { ...this.#pointer, ...end, batch: number };
+        this.onBatch(number);
         return true;
       }
       // So the rows never take more than twice the file's size.
       while (!this.isTidy) await this.tidy();
       isStaged = true;
-      await this.#fenced(sql => {
-        for (const [page, bytes] of pages) sql.run(ADD, page, number, bytes);
-      });
+      await this.#send({ batch: number, pages, isStaged, end: null });
+      if (mustLand) await this.#sender?.landed();
     }
+    await this.#sender?.landed();
     return false;
   }
 
   /** Deletes the rows of an unfinished batch, which would become part of the next one. */
   async discard(): Promise<void> {
-    const step = (sql: Statements, { batch }: Pointer): number =>
-      sql.run(DELETE_UNCOMMITTED, batch, deleteRowsOf(this.#pointer));
-    while ((await this.#fenced(step)) > 0);
+    for (let deleted = 1; deleted > 0;)
+      [this.#pointer, deleted] = await this.#fenced((sql, stored): [Pointer, number] => [
+        stored,
+        sql.run(DELETE_UNCOMMITTED, stored.batch, deleteRowsOf(stored)),
+      ]);
   }
 
   /** Deletes some of the rows that no longer count. */
@@ -120,36 +137,39 @@ export class PageWriter {
     if (this.#tidiedTo === null) this.#pointer = { ...this.#pointer, untidy: 0 };
   }
 
-  async #commit(
-    batch: number,
-    { pages, size, shrinks }: Required<Omit<Part, 'mustLand'>>,
-    isStaged: boolean,
-    alongside: RosterChange | undefined,
-  ): Promise<void> {
+  #endOf(size: FileSize, leavesRows: boolean): NonNullable<StoredPart['end']> {
     const { pageSize, pageCount } = size;
     const before = this.#pointer;
-    const leavesRows = isStaged || shrinks || pageCount < before.pageCount;
-    const [format, untidy] = [formatOf(size), before.untidy || (leavesRows ? batch : 0)];
-    this.isInDoubt = true;
+    const becomesUntidy = leavesRows || pageCount < before.pageCount;
+    const untidy = before.untidy || (becomesUntidy ? before.batch + 1 : 0);
+    return { format: formatOf(size), pageSize, pageCount, untidy };
+  }
+
+  async #send(part: StoredPart, alongside?: RosterChange): Promise<void> {
+    if (alongside === undefined && this.#state.clusterFormat >= PAGE_COMMAND_FORMAT) {
+      this.#sender ??= await this.#openSender();
+      return this.#sender.send(part);
+    }
     await this.#fenced((sql, stored) => {
       // Rule 9: an earlier attempt with an unknown outcome has committed.
-      if (stored.batch === batch) return;
-      for (const [page, bytes] of pages) {
-        if (isStaged || sql.run(OVERWRITE, bytes, batch, page) === 0)
-          sql.run(ADD, page, batch, bytes);
-        // The tidy() of 0.12 finds the replaced rows by the batch that this one has just left.
-        else if (before.untidy !== 0) sql.run(DELETE_OLDER, page, batch);
-      }
-      sql.run(MOVE, format, batch, pageSize, pageCount, untidy);
+      if (stored.batch === part.batch) return;
+      writePart(sql, part);
       if (alongside !== undefined) changeRoster(sql, alongside);
     });
-    this.isInDoubt = false;
-    this.#pointer = { ...before, format, batch, pageSize, pageCount, untidy };
-    this.onBatch(batch);
+  }
+
+  async #openSender(): Promise<PartSender> {
+    const { epoch, sequence } = this.#pointer;
+    if (sequence === undefined)
+      await this.#fenced((sql, stored) => stored.sequence ?? sql.run(ADD_SEQUENCE));
+    return new PartSender(this.#state, { epoch, sequence: sequence ?? 0 }, this.#signal);
   }
 
   /** Throws Deposed, and changes nothing, if a later epoch has committed its token. */
   async #fenced<T>(statements: (sql: Statements, stored: Pointer) => T): Promise<T> {
+    // Every node must find the rows that the draft has found, so no command may be applied between the two.
+    await this.#sender?.landed();
+    this.#sender?.forgetRows();
     const outcome = await this.#state.transaction(sql => {
       const stored = sql.all<Pointer>(READ_POINTER)[0]!;
       return stored.epoch === this.#pointer.epoch ? { result: statements(sql, stored) } : null;

@@ -4,8 +4,9 @@ import { pause } from '../../../core/base/clock.ts';
 import { KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
-import type { Database, Row, SqlValue } from '../../sqlite/database.ts';
+import type { Database, SqlValue } from '../../sqlite/database.ts';
 import { queryOf } from '../../sqlite/engine/query.ts';
+import type { Statements } from '../../sqlite/import-export/page-parts.ts';
 import {
   type Blocks,
   checkedPointer,
@@ -25,12 +26,6 @@ import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
 import { EMPTY_ROSTER, type Roster, type RosterChange } from '../decisions/roster.ts';
 
 export type RunNode = KontikiNode<SqliteDatabase>;
-
-export interface Statements {
-  /** Returns the number of changed rows. */
-  run(sql: string, ...values: SqlValue[]): number;
-  all<R = Row>(sql: string, ...values: SqlValue[]): R[];
-}
 
 /** An error that no retry ends, so the launcher must stop. */
 export class UnusableState extends Error {}
@@ -53,6 +48,10 @@ export class RunState {
   /** Like all local reads, it needs a completed open(), and throws while the node is out of service. */
   get pointer(): Pointer {
     return this.#read(db => db.prepare<Pointer>(READ_POINTER).get()!);
+  }
+
+  get clusterFormat(): number {
+    return this.#node.clusterFormat;
   }
 
   get roster(): Roster {
@@ -98,7 +97,10 @@ export class RunState {
     return this.transaction(sql => changeRoster(sql, change), signal);
   }
 
-  /** `statements` may commit more than once, because an attempt with an unknown outcome is repeated. */
+  /**
+   * `statements` may commit more than once, because an attempt with an unknown outcome is repeated. Binary commands take no write
+   * lock. So only PageWriter may write the pages here, and what others read of them may be outdated at the commit.
+   */
   async transaction<T>(statements: (sql: Statements) => T, signal: AbortSignal): Promise<T> {
     const writer = writerOf<SqlDraft>(this.#node)!;
     for (;;) {
@@ -113,6 +115,11 @@ export class RunState {
         await this.beforeRetry(error);
       }
     }
+  }
+
+  /** One attempt with a binary command. Resolves to its PageReply. */
+  propose(command: Uint8Array, signal: AbortSignal): Promise<number> {
+    return writerOf(this.#node)!.runDirect(command, signal);
   }
 
   /** Throws the error unless a later attempt can succeed. */

@@ -40,6 +40,8 @@ export interface Pointer extends FileSize {
   readonly batch: number;
   /** The first batch that may have left rows which no longer count, or 0. */
   readonly untidy: number;
+  /** The number of binary commands (page-command.ts). The column is added before the first. */
+  readonly sequence?: number;
 }
 
 export type Page = readonly [number: number, bytes: Uint8Array];

@@ -18,7 +18,7 @@ import type { CatalogBackup } from '../catalog.ts';
 import { misdatedBackups } from '../dates.ts';
 import { markAt, type Path } from './chain.ts';
 import { chainIdOf } from './choose-history.ts';
-import { transactionCommandOf } from './logged-transactions.ts';
+import { directTimeOf, transactionCommandOf } from './logged-transactions.ts';
 import type { StoredLog } from './stored-log.ts';
 import { checkTarget, parseTarget, type Target } from './target.ts';
 
@@ -88,21 +88,23 @@ export async function targetIn(stored: StoredLog, name: string, text: string): P
   );
 }
 
-/** Yields the committed statements of each segment. */
+/** Yields the committed statements of each segment, or null for one with a direct command, which has no statements. */
 export async function* statementsIn(
   { backup, segments }: Range,
   stored: StoredLog,
   unpack: Replayable['unpack'],
-): AsyncGenerator<LoggedStatement[], void> {
+): AsyncGenerator<LoggedStatement[] | null, void> {
   if (segments.length === 0) return;
   const accepted = acceptedWrites(await bookkeepingOf(backup, stored));
   let last = backup.position;
   for await (const { entries } of stored.read(backup.log!.chain, segments)) {
-    yield [...accepted(entries.filter(({ index }) => index > last))].flatMap(({ index, writes }) =>
-      unpack(writes).flatMap(({ time, steps }, earlierInEntry) =>
-        steps.map(([sql, , rows]) => ({ index, time, sql, rows, earlierInEntry })),
-      ),
+    const statements = [...accepted(entries.filter(({ index }) => index > last))].flatMap(
+      ({ index, writes }) =>
+        unpack(writes).flatMap(({ time, steps }, earlierInEntry) =>
+          steps.map(([sql, , rows]) => ({ index, time, sql, rows, earlierInEntry })),
+        ),
     );
+    yield entries.some(entry => directTimeOf(entry) !== null) ? null : statements;
     last = entries.at(-1)!.index;
   }
 }

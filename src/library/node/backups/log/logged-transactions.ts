@@ -4,6 +4,7 @@ import { jsonCodec } from '../../../../core/base/json-codec.ts';
 import type { Entry } from '../../../../core/raft/types.ts';
 import {
   contentOf,
+  isDirectCommand,
   isTransaction,
   runsAlone,
   transactionData,
@@ -17,6 +18,12 @@ export function transactionCommandOf({ kind, data }: Entry): TransactionCommand 
   return jsonCodec.decode((contentOf(data) as UserCommand).command) as TransactionCommand;
 }
 
+/** Null unless the entry has a direct command. */
+export function directTimeOf({ kind, data }: Entry): number | null {
+  if (kind !== 'command' || !isDirectCommand(data)) return null;
+  return (contentOf(data) as UserCommand).directAt!;
+}
+
 export function withFirstTransactions(entry: Entry, count: number, { first }: Replayable): Entry {
   const command = transactionCommandOf(entry);
   if (command?.writes === undefined) return entry;
@@ -24,8 +31,10 @@ export function withFirstTransactions(entry: Entry, count: number, { first }: Re
   return { ...entry, data: transactionData(shortened, runsAlone(entry.data)) };
 }
 
-/** The times of the transactions in an entry, whether or not the write lock has accepted them. */
+/** The times of the transactions in an entry, whether or not they were accepted. */
 export function timesIn(entry: Entry, { unpack }: Replayable): number[] {
+  const directAt = directTimeOf(entry);
+  if (directAt !== null) return [directAt];
   const writes = transactionCommandOf(entry)?.writes;
   return writes === undefined ? [] : unpack(writes).map(({ time }) => time);
 }

@@ -4,13 +4,13 @@
 import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
+import { renameDurably } from '../../core/base/durable-files.ts';
 import { systemHost } from '../../core/base/system-host.ts';
 import {
   type Pause,
   type SnapshotSummary,
   withSnapshot,
 } from '../../etcd/server/backup/snapshot-file.ts';
-import { renameDurably } from '../../etcd/server/files/durable-files.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, usageError } from '../terminal/report.ts';

@@ -3,6 +3,7 @@
 import fs from 'node:fs';
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { promisify } from 'node:util';
 import type { FileStatus, Files, ReadableFile } from './files.ts';
 import { syncDirectory, syncDirectorySync } from './system-directory.ts';
 import { volumeOf } from './system-volume.ts';
@@ -11,7 +12,15 @@ const BLOCK_BYTES = 512;
 const IF_PRESENT = { bigint: true, throwIfNoEntry: false } as const;
 const WHOLE = { recursive: true, force: true };
 
-export const systemFiles: Files = {
+/** Also syncs the files that SQLite writes, which no simulated file system has. */
+interface SystemFiles extends Files {
+  syncDescriptor(descriptor: number): Promise<void>;
+  syncDescriptorSync(descriptor: number): void;
+}
+
+export const systemFiles: SystemFiles = {
+  syncDescriptor: promisify(fs.fdatasync),
+  syncDescriptorSync: descriptor => fs.fsyncSync(descriptor),
   resolve,
   volumeOf,
   existsSync: path => fs.existsSync(path),

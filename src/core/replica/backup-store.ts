@@ -2,6 +2,7 @@
 // then renamed, so a crash leaves only complete backups. The volume may hang, so all I/O is asynchronous and sequential.
 
 import { withAdvice } from '../base/advice/advice.ts';
+import { type NewFile, writeAtomically } from '../base/durable-files.ts';
 import { messageOf } from '../base/errors.ts';
 import { hasCode } from '../base/files.ts';
 import type { Host } from '../base/host.ts';
@@ -15,16 +16,6 @@ import {
   sequenceOf,
 } from './backup-order.ts';
 import { expiredBackups } from './backup-policy.ts';
-
-/** One large sync at the end would delay the log's syncs, if both are on the same disk. */
-const SYNC_BYTES = 8 * 1024 * 1024;
-
-export interface NewFile {
-  readonly temporary: string;
-  readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
-  readonly mode?: number;
-  readonly signal?: AbortSignal | undefined;
-}
 
 /** The operations that order and retention need, in a directory or a bucket. */
 export interface Folder {
@@ -63,39 +54,6 @@ export async function prepareDirectory(
     await host.files.syncDirectory(dirname(path));
   for (const name of await host.files.readdir(dir))
     if (await isAbandoned(name)) await host.files.rm(join(dir, name));
-}
-
-/** Writes and syncs the temporary file. `publish` gives it its name. */
-export async function writeAtomically<T>(
-  host: Host,
-  dir: string,
-  { temporary, content, signal, mode = 0o600 }: NewFile,
-  publish: (path: string) => Promise<T>,
-): Promise<T> {
-  const path = join(dir, temporary);
-  const file = await host.files.create(path, mode);
-  try {
-    let unsynced = 0;
-    for await (const piece of content) {
-      signal?.throwIfAborted();
-      await file.appendFile(piece);
-      unsynced += piece.length;
-      if (unsynced < SYNC_BYTES) continue;
-      unsynced = 0;
-      await file.datasync();
-    }
-    await file.sync();
-    await file.close();
-    const result = await publish(path);
-    await host.files.syncDirectory(dir);
-    return result;
-  } finally {
-    // If this fails, a later backup removes the file.
-    await file
-      .close()
-      .finally(() => host.files.rm(path))
-      .catch(() => {});
-  }
 }
 
 /**

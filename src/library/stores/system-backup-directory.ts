@@ -7,6 +7,7 @@ import { createReadStream, existsSync, realpathSync } from 'node:fs';
 import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { invalid, looksLikeUrl, wrongValue } from '../../core/base/check-options.ts';
+import { writeAtomically } from '../../core/base/durable-files.ts';
 import { KontikiError } from '../../core/base/errors.ts';
 import { hasCode } from '../../core/base/files.ts';
 import { systemHost } from '../../core/base/system-host.ts';
@@ -14,7 +15,6 @@ import {
   prepareDirectory,
   readBackupDirectory,
   saveBackup,
-  writeAtomically,
 } from '../../core/replica/backup-store.ts';
 import { lineageRecordsIn, recordName } from '../../core/replica/lineage-records.ts';
 import { CATALOGS } from '../node/backups/catalog.ts';

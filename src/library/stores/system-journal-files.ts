@@ -7,9 +7,9 @@
 import { randomBytes } from 'node:crypto';
 import { open, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeAtomically } from '../../core/base/durable-files.ts';
 import { hasCode } from '../../core/base/files.ts';
 import { systemHost } from '../../core/base/system-host.ts';
-import { writeAtomically } from '../../core/replica/backup-store.ts';
 import type { JournalRecord } from './checkpoint-options.ts';
 import { checkJournalRecord, JOURNAL_PAGE } from './common.ts';
 import { hardLink } from './system-hard-links.ts';

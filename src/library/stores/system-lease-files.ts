@@ -7,10 +7,10 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeAtomically } from '../../core/base/durable-files.ts';
 import { hasCode } from '../../core/base/files.ts';
-import { syncDirectory } from '../../core/base/system-directory.ts';
 import { systemHost } from '../../core/base/system-host.ts';
-import { readBackupDirectory, writeAtomically } from '../../core/replica/backup-store.ts';
+import { readBackupDirectory } from '../../core/replica/backup-store.ts';
 import type { StoredLease } from './checkpoint-options.ts';
 import { checkLease } from './common.ts';
 import { hardLink } from './system-hard-links.ts';
@@ -73,7 +73,7 @@ export async function saveLease(
 export async function subdirectory(dir: string, name: string): Promise<string> {
   try {
     await mkdir(join(dir, name));
-    await syncDirectory(dir);
+    await systemHost.files.syncDirectory(dir);
   } catch (error) {
     if (hasCode(error, 'ENOENT')) await readBackupDirectory(systemHost, dir);
     if (!hasCode(error, 'EEXIST')) throw error;

@@ -3,9 +3,9 @@
 import { randomBytes } from 'node:crypto';
 import { opendir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeAtomically } from '../../core/base/durable-files.ts';
 import { hasCode } from '../../core/base/files.ts';
 import { systemHost } from '../../core/base/system-host.ts';
-import { writeAtomically } from '../../core/replica/backup-store.ts';
 import type { SegmentFiles } from '../node/backups/catalog.ts';
 import { subdirectory } from './system-lease-files.ts';
 

@@ -2,6 +2,7 @@
 // a temporary name and renamed when complete, so a server never starts on a partial restore.
 
 import { hexOf } from '../../../core/base/bytes.ts';
+import { makeDirectory, renameDurably } from '../../../core/base/durable-files.ts';
 import { join } from '../../../core/base/path.ts';
 import { EMPTY_CONFIG, encodeAddressBook } from '../../../core/members/address-book.ts';
 import { bootstrapFormats } from '../../../core/members/formats.ts';
@@ -19,7 +20,6 @@ import { StoreImport } from '../../kv/mvcc/store-import.ts';
 import { ConfigError, type InitialCluster, peerAddress } from '../config/config.ts';
 import { tokenId } from '../config/identity.ts';
 import { memberDir, RESTORED_AT, restoringDir, unfinishedRestore } from '../files/data-dir.ts';
-import { makeDirectory, renameDurably } from '../files/durable-files.ts';
 import { claimLog, placeLog, walDirOf } from '../files/wal-dir.ts';
 import type { DataHost } from './host.ts';
 import { restoredRevision } from './restored-revision.ts';

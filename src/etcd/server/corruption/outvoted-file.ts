@@ -2,11 +2,11 @@
 // is set aside with the store. Older releases ignore it.
 
 import { textOf } from '../../../core/base/bytes.ts';
+import { writeDurably } from '../../../core/base/durable-files.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Host } from '../../../core/base/host.ts';
 import { join } from '../../../core/base/path.ts';
 import type { Logger } from '../config/logger.ts';
-import { writeDurably } from '../files/durable-files.ts';
 
 const VERSION = 1;
 

@@ -3,12 +3,12 @@
 
 import { withAdvice } from '../../../core/base/advice/advice.ts';
 import { hexOf, textOf } from '../../../core/base/bytes.ts';
+import { makeDirectory, renameDurably, writeDurably } from '../../../core/base/durable-files.ts';
 import { createHash } from '../../../core/base/hashes.ts';
 import type { Host } from '../../../core/base/host.ts';
 import { basename, dirname, join, sep } from '../../../core/base/path.ts';
 import { ConfigError } from '../config/config.ts';
 import { memberDir } from './data-dir.ts';
-import { makeDirectory, renameDurably, writeDurably } from './durable-files.ts';
 
 const PREFIX = 'kontiki-log-';
 /** The suffix of a file next to the log that holds the path of the member directory that last opened it. */

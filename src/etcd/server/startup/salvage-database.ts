@@ -1,5 +1,6 @@
 // The database's part in a salvage (replica/salvage.ts): verifies it, and brings it to the last intact entry.
 
+import { renameDurably } from '../../../core/base/durable-files.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { join } from '../../../core/base/path.ts';
 import type { Evidence } from '../../../core/members/fork.ts';
@@ -23,7 +24,6 @@ import type { DatabaseHost } from '../../kv/lmdb/host.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { readImage } from '../../kv/mvcc/snapshot-stream.ts';
 import { restoredRevision } from '../backup/restored-revision.ts';
-import { renameDurably } from '../files/durable-files.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
 import { verifyTable } from './open-kv.ts';

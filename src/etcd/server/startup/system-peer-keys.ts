@@ -6,6 +6,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeDurably } from '../../../core/base/durable-files.ts';
 import { systemHost } from '../../../core/base/system-host.ts';
 import {
   type KeyClaim,
@@ -15,7 +16,6 @@ import {
 import { selfSigned } from '../../../core/tls/self-signed.ts';
 import type { TlsLimits } from '../../../core/tls/settings.ts';
 import { ConfigError } from '../config/config.ts';
-import { writeDurably } from '../files/durable-files.ts';
 import type { KnownPeers } from './known-peers.ts';
 
 /** Members check only a certificate's hash, so its expiry does not matter. */

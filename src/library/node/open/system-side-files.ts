@@ -5,8 +5,10 @@
 
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Disk } from '../../../core/storage/disk.ts';
-import { NodeDisk } from '../../../core/storage/system/disk.ts';
+import { writeAtomically } from '../../../core/base/durable-files.ts';
+import { systemHost } from '../../../core/base/system-host.ts';
+import { prepareDirectory } from '../../../core/replica/backup-store.ts';
+import { spareBytesOf } from '../../../core/storage/disk.ts';
 import type { Backup } from '../backups/options.ts';
 import type { SideFiles } from '../consistency/parts.ts';
 import type { ProgressFile } from '../machine/apply-progress.ts';
@@ -14,13 +16,15 @@ import type { ProgressFile } from '../machine/apply-progress.ts';
 const VERSION = 1;
 const RANGE_MAX = 65_536;
 const REPLACED = 'replaced';
-const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+const PARTIAL = 'partial';
+/** The free space is checked for each portion of this size. */
+const PORTION_BYTES = 8 * 1024 * 1024;
 
 export function sideFilesIn(directory: string): SideFiles {
   const root = resolve(directory);
   return {
     progress: progressFile(join(root, 'applying')),
-    setAside: capture => setAside(new NodeDisk(root), capture),
+    setAside: capture => setAside(root, capture),
   };
 }
 
@@ -61,33 +65,27 @@ function progressFile(path: string): ProgressFile {
   };
 }
 
-async function setAside(disk: Disk, capture: () => Promise<Backup>): Promise<string> {
-  const partial = `${REPLACED}/partial`;
-  await disk.makeDir(REPLACED);
-  await disk.syncDir('');
-  const file = await disk.open(partial, 'ifMissing');
-  try {
-    await file.truncate(0);
-    const backup = await capture();
-    let size = 0;
-    let synced = 0;
-    for await (const piece of backup) {
-      await file.write(size, piece);
-      size += piece.length;
-      if (size - synced < SYNC_EVERY_BYTES) continue;
-      // The log must neither run out of room nor wait behind one large sync.
-      if ((await disk.spareBytes()) < SYNC_EVERY_BYTES)
-        throw new Error(`${disk.describe('')} has no room for it.`);
-      await file.sync();
-      synced = size;
-    }
-    await file.sync();
-    const name = `${REPLACED}/${backup.createdAt.toISOString().replaceAll(':', '-')}.kbackup`;
-    await disk.rename(partial, name);
-    await disk.syncDir(REPLACED);
-    return disk.describe(name);
-  } finally {
-    await file.close();
-    await disk.remove(partial).catch(() => {});
+async function setAside(root: string, capture: () => Promise<Backup>): Promise<string> {
+  const folder = join(root, REPLACED);
+  await prepareDirectory(systemHost, folder, name => name === PARTIAL);
+  const backup = await capture();
+  const path = join(folder, `${backup.createdAt.toISOString().replaceAll(':', '-')}.kbackup`);
+  const file = { temporary: PARTIAL, content: whileThereIsRoom(root, backup) };
+  await writeAtomically(systemHost, folder, file, partial =>
+    systemHost.files.rename(partial, path),
+  );
+  return path;
+}
+
+/** The log must not run out of room. */
+async function* whileThereIsRoom(root: string, backup: Backup): AsyncGenerator<Uint8Array, void> {
+  let unchecked = 0;
+  for await (const piece of backup) {
+    yield piece;
+    unchecked += piece.length;
+    if (unchecked < PORTION_BYTES) continue;
+    unchecked = 0;
+    if (spareBytesOf(systemHost.files.volumeOf(root)) < PORTION_BYTES)
+      throw new Error(`${root} has no room for it.`);
   }
 }

@@ -4,12 +4,13 @@
 // Only SQLite opens the database file: closing another descriptor of it would release SQLite's locks.
 
 import * as fs from 'node:fs';
-import { open, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { invalid } from '../../../core/base/check-options.ts';
+import { renameDurably, writeSynced as writeSyncedOn } from '../../../core/base/durable-files.ts';
 import { stoppedError } from '../../../core/base/errors.ts';
 import { FilePlace } from '../../../core/base/system-file-place.ts';
+import { systemFiles } from '../../../core/base/system-files.ts';
+import { systemHost } from '../../../core/base/system-host.ts';
 import { hasPermissionModel } from '../../../core/base/system-permissions.ts';
 import { Connection } from '../engine/connection.ts';
 import { damagedError } from '../engine/failures.ts';
@@ -30,7 +31,6 @@ export const DATABASE_FILE = 'state.sqlite';
 const DAMAGED_FILE = 'DAMAGED';
 /** The prefix of the files that a start deletes. */
 const TEMPORARY = 'temporary-';
-const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 const SPAWN_PAUSE_MS = 60_000;
 
 const WRITER_SETTINGS = `
@@ -42,8 +42,6 @@ const WRITER_SETTINGS = `
 /** The size of the WAL's file says nothing, because the file is reused. */
 const WAL_PAGES = 'PRAGMA wal_checkpoint(NOOP)';
 const WAL_HEADER_BYTES = { file: 32, page: 24 };
-
-const fdatasync = promisify(fs.fdatasync);
 
 export class FileStorage implements DatabaseStorage {
   readonly name: string;
@@ -76,7 +74,7 @@ export class FileStorage implements DatabaseStorage {
   readonly #work = new Set<Promise<unknown>>();
   readonly #flushes = new Set<Promise<unknown>>();
   #temporaryFiles = 0;
-  #isClosing = false;
+  readonly #closing = new AbortController();
 
   constructor(directory: string, events: StorageEvents) {
     if (hasPermissionModel())
@@ -90,14 +88,14 @@ export class FileStorage implements DatabaseStorage {
     this.#openSnapshots = new ProcessSnapshots(this.name);
     this.#directory = resolve(directory);
     this.#events = events;
-    fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
+    systemFiles.mkdirSync(directory, 0o700);
     this.activate();
     const names = fs.readdirSync(directory);
     if (names.includes(DAMAGED_FILE)) this.#checkIntegrity();
     for (const name of names.filter(name => name.startsWith(TEMPORARY)))
-      fs.rmSync(join(directory, name), { recursive: true });
+      systemFiles.rmSync(join(directory, name));
     if (events.shrinks) makeShrinkable(this.name, this.temporaryFile());
-    syncDirectory(dirname(directory));
+    systemFiles.syncDirectorySync(dirname(directory));
     this.#connect();
   }
 
@@ -178,7 +176,7 @@ export class FileStorage implements DatabaseStorage {
     if (this.#hasDroppedDraft) this.#trimWal(WAL_BYTES_KEPT);
     const pages = Math.max(0, Number(this.writer.own(WAL_PAGES).get()!['log']));
     const bytes = this.#checkpoints.committed(pages * this.#pageBytes);
-    if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue();
+    if (this.#exports.size === 0 && !this.#closing.signal.aborted) this.#checkpoints.startIfDue();
     return bytes;
   }
 
@@ -191,7 +189,7 @@ export class FileStorage implements DatabaseStorage {
   flush(): Promise<void> {
     return tracked(
       this.#flushes,
-      fdatasync(this.#wal).then(() => this.#checkPlaces()),
+      systemFiles.syncDescriptor(this.#wal).then(() => this.#checkPlaces()),
     );
   }
 
@@ -218,7 +216,7 @@ export class FileStorage implements DatabaseStorage {
   }
 
   async close(): Promise<void> {
-    this.#isClosing = true;
+    this.#closing.abort(stoppedError('not-applied'));
     for (const copy of this.#exports) void copy.discard();
     await Promise.all(this.#work);
     await this.#whenIdle(() => this.#disconnect());
@@ -263,22 +261,22 @@ export class FileStorage implements DatabaseStorage {
     const incoming = this.temporaryFile();
     const old = this.temporaryFile();
     try {
-      await writeSynced(incoming, bytes, () => this.#isClosing);
+      await writeSyncedOn(systemHost, incoming, { content: bytes, signal: this.#closing.signal });
       await this.#background.run(incoming, replaceRecords(records));
       await this.#whenIdle(() => this.#swap(incoming, old));
     } finally {
-      for (const file of [incoming, old]) await rm(file, { force: true });
+      for (const file of [incoming, old]) await systemFiles.rm(file);
     }
   }
 
   /** The old WAL must never lie beside the new database, not even after a power loss. A crash in between leaves none. */
   #swap(incoming: string, old: string): void {
     this.#disconnect();
-    fs.renameSync(this.name, old);
-    syncDirectory(this.#directory);
-    for (const end of ['-wal', '-shm']) fs.rmSync(this.name + end, { force: true });
-    syncDirectory(this.#directory);
-    fs.renameSync(incoming, this.name);
+    renameDurably(systemHost, this.name, old);
+    for (const end of ['-wal', '-shm']) systemFiles.rmSync(this.name + end);
+    systemFiles.syncDirectorySync(this.#directory);
+    // #connect() syncs the directory.
+    systemFiles.renameSync(incoming, this.name);
     this.#connect();
   }
 
@@ -308,7 +306,7 @@ export class FileStorage implements DatabaseStorage {
       const path = join(this.#directory, DATABASE_FILE);
       this.#places = [new FilePlace(path), new FilePlace(`${path}-wal`)];
       this.#trimWal(0);
-      syncDirectory(this.#directory);
+      systemFiles.syncDirectorySync(this.#directory);
     } catch (error) {
       this.#disconnect();
       throw error;
@@ -341,36 +339,10 @@ function tracked<T>(all: Set<Promise<unknown>>, work: Promise<T>): Promise<T> {
   return work;
 }
 
-export async function writeSynced(
-  path: string,
-  bytes: AsyncIterable<Uint8Array>,
-  isStopped = () => false,
-): Promise<void> {
-  const file = await open(path, 'wx', 0o600);
-  try {
-    let unsynced = 0;
-    for await (const piece of bytes) {
-      if (isStopped()) throw stoppedError('not-applied');
-      await file.writeFile(piece);
-      unsynced += piece.length;
-      // In small portions, so that the log's syncs do not wait behind a large one.
-      if (unsynced < SYNC_EVERY_BYTES) continue;
-      await file.datasync();
-      unsynced = 0;
-    }
-    await file.datasync();
-  } finally {
-    await file.close();
-  }
+export function writeSynced(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+  return writeSyncedOn(systemHost, path, { content });
 }
 
-/** Windows can't sync a directory, and does not need to. */
 export function syncDirectory(directory: string): void {
-  if (process.platform === 'win32') return;
-  const descriptor = fs.openSync(directory, 'r');
-  try {
-    fs.fsyncSync(descriptor);
-  } finally {
-    fs.closeSync(descriptor);
-  }
+  systemFiles.syncDirectorySync(directory);
 }

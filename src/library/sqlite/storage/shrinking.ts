@@ -2,7 +2,7 @@
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { syncDirectorySync } from '../../../core/base/system-directory.ts';
+import { systemFiles } from '../../../core/base/system-files.ts';
 import { type NativeDatabase, sqlite } from '../native.ts';
 import { BUSY_MS } from './storage.ts';
 
@@ -44,21 +44,21 @@ export function makeShrinkable(path: string, temporary: string): void {
     try {
       source.exec(SHRINKABLE);
       source.prepare('VACUUM INTO ?').get(temporary);
-      fs.fsyncSync(copy);
+      systemFiles.syncDescriptorSync(copy);
     } finally {
       fs.closeSync(copy);
     }
     source.close();
     db = undefined;
     // A WAL that is left belongs to another process's connection, and must never lie beside the copy.
-    if (!fs.existsSync(`${path}-wal`)) fs.renameSync(temporary, path);
+    if (!fs.existsSync(`${path}-wal`)) systemFiles.renameSync(temporary, path);
   } catch {
     // A damaged database is reported when it is opened for use.
   } finally {
     db?.close();
-    fs.rmSync(temporary, { force: true });
+    systemFiles.rmSync(temporary);
   }
-  syncDirectorySync(dirname(path));
+  systemFiles.syncDirectorySync(dirname(path));
 }
 
 function hasManyFreePages(pragma: Pragma): boolean {

@@ -120,6 +120,7 @@ const NODE_LAYERS = [
   ['calls', 'backups'],
   ['transactions', 'versions', 'observed'],
   ['consistency'],
+  ['parts'],
   ['runtime'],
   ['open'],
   ['thread', 'dev'],

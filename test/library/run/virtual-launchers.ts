@@ -4,7 +4,6 @@ import { pause } from '../../../src/core/base/clock.ts';
 import { NO_REQUESTS } from '../../../src/core/base/launcher-status.ts';
 import { DevCluster } from '../../../src/library/node/dev/dev-cluster.ts';
 import { systemSurroundings } from '../../../src/library/node/open/system-surroundings.ts';
-import { portOf } from '../../../src/library/node/runtime/application-port.ts';
 import { storedFile } from '../../../src/library/run/launcher/epoch.ts';
 import { Launcher } from '../../../src/library/run/launcher/launcher.ts';
 import { RunState } from '../../../src/library/run/state/run-state.ts';
@@ -121,7 +120,7 @@ export class VirtualLaunchers implements World {
     };
     const gauges = { counts: this.counts, waiting: 0, freeBytes: 2 ** 30 };
     const launcher = new Launcher({ node, site, settings, probe, gauges });
-    portOf(node).application = launcher;
+    node.applicationPort.application = launcher;
     Object.assign(machine, { release, process: { launcher, site } });
   }
 

@@ -126,9 +126,9 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/library/node/runtime/runtime.ts',
-        find: 'this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex, past);',
-        replace: 'void meta;',
+        file: 'src/library/node/runtime/assemble.ts',
+        find: 'changes.restored(meta.last.index, machine.tables.lastChangeIndex, guest?.pastIndex())',
+        replace: 'void meta',
       },
     ],
   },

@@ -6,7 +6,6 @@ import { type Labels, MetricsText } from '../../../shared/health/metrics-text.ts
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import { APPLICATION_METRICS } from '../observed/application-reporter.ts';
 import { type Definition, METRICS, SCHEDULE_METRICS } from '../observed/metrics.ts';
-import { portOf } from './application-port.ts';
 import type { KontikiNode } from './node.ts';
 
 /** The media type of openMetrics(). */
@@ -34,7 +33,7 @@ export function openMetrics<M extends AnyStateMachine>(
   if (schedules.length > 0) addFamilies(text, 'kontiki_schedule', SCHEDULE_METRICS, schedules);
   for (const node of nodes) {
     // A process has at most one node with an application. The node of an older copy of the package has no port for it.
-    const totals = portOf(node)?.application?.reporter.totals;
+    const totals = node.applicationPort?.application?.reporter.totals;
     if (totals === undefined) continue;
     const values = { ...totals, waitSeconds: totals.waitMs / 1000 };
     const series = [{ labels: { node: `${node.id}` }, values }];

@@ -1,7 +1,7 @@
 // The work that each launcher does for the application's election, whoever holds it: it removes the requests of dead
 // launchers, and moves the Raft leadership to the active node.
 
-import { type Candidate, portOf } from '../../node/runtime/application-port.ts';
+import type { Candidate } from '../../node/parts/application-port.ts';
 import type { RunNode } from '../state/run-state.ts';
 import { ELECTION } from './epoch.ts';
 
@@ -19,14 +19,14 @@ export class ElectionChores {
 
   /** Call it once the node has caught up, and before its first campaign. */
   begin(): void {
-    const own = portOf(this.#node)
+    const own = this.#node.applicationPort
       .queue(ELECTION)
       .filter(one => one.node === this.#node.id);
     this.#earlier = own.map(({ token }) => token);
   }
 
   run(): void {
-    const port = portOf(this.#node);
+    const port = this.#node.applicationPort;
     const queue = port.queue(ELECTION);
     // A hint may be false. That costs a restart of the application, but no write, because its epoch is refused (ADR 45).
     for (const one of queue.toReversed())
@@ -39,7 +39,7 @@ export class ElectionChores {
     if (this.#releasing.has(token)) return;
     this.#releasing.add(token);
     const done = () => this.#releasing.delete(token);
-    portOf(this.#node).release(ELECTION, candidate).then(done, done);
+    this.#node.applicationPort.release(ELECTION, candidate).then(done, done);
   }
 
   /**

@@ -6,7 +6,6 @@ import { messageOf } from '../../../core/base/errors.ts';
 import type { StartProgress } from '../../../core/base/launcher-status.ts';
 import type { Log } from '../../../core/base/log.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
-import { portOf } from '../../node/runtime/application-port.ts';
 import type { Pointer } from '../../sqlite/import-export/page-tables.ts';
 import {
   type FileAccess,
@@ -328,7 +327,7 @@ export class Epoch {
   /** The holder of the election changes before a later epoch can commit its token. */
   async #confirm(): Promise<void> {
     const { node, state } = this.#parts;
-    const holder = () => portOf(node).queue(ELECTION)[0]?.token;
+    const holder = () => node.applicationPort.queue(ELECTION)[0]?.token;
     for (;;) {
       this.#ended.signal.throwIfAborted();
       try {

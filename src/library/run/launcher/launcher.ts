@@ -10,7 +10,7 @@ import type { NodeId } from '../../../core/raft/types.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
 import type { ApplicationFacts } from '../../../shared/health/application.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
-import { type Candidate, portOf } from '../../node/runtime/application-port.ts';
+import type { Candidate } from '../../node/parts/application-port.ts';
 import {
   EMPTY_ROSTER,
   failed,
@@ -122,7 +122,7 @@ export class Launcher implements Router {
         epoch: () => (this.#state.kind === 'running' ? this.#state.epoch : null),
       },
     );
-    this.#servingLog = new ServingLog(node.id, portOf(node).nameOf, log);
+    this.#servingLog = new ServingLog(node.id, node.applicationPort.nameOf, log);
     this.#chores = new ElectionChores(node);
     const own = { host: given.settings.host, port: given.settings.port };
     const { signal } = this.#stopping;
@@ -157,14 +157,14 @@ export class Launcher implements Router {
 
   get status(): ApplicationFacts {
     const { node, site } = this.#parts;
-    return statusOf(this.#facts(), this.epoch, portOf(node).nameOf, site.file);
+    return statusOf(this.#facts(), this.epoch, node.applicationPort.nameOf, site.file);
   }
 
   get problems(): LocalProblem[] {
     const { node, site } = this.#parts;
     const unreached = this.#queue.flatMap(one => this.#ports.problemWith(one.node) ?? []);
     return [
-      ...problemsOf(this.#facts(), portOf(node).nameOf, site.file),
+      ...problemsOf(this.#facts(), node.applicationPort.nameOf, site.file),
       ...localProblem('PORT_BLOCKED', unreached.length > 0 && unreached.join(' ')),
     ];
   }
@@ -250,7 +250,7 @@ export class Launcher implements Router {
   }
 
   get #queue(): readonly Candidate[] {
-    return portOf(this.#parts.node).queue(ELECTION);
+    return this.#parts.node.applicationPort.queue(ELECTION);
   }
 
   async #register(): Promise<void> {
@@ -338,7 +338,7 @@ export class Launcher implements Router {
         return;
       case 'running':
         if (!keepsElection(facts))
-          state.epoch.stop(yieldReason(facts, portOf(this.#parts.node).nameOf));
+          state.epoch.stop(yieldReason(facts, this.#parts.node.applicationPort.nameOf));
         else if (this.#yields(facts)) state.epoch.stop("its node's client port is blocked");
         return;
       case 'registering':

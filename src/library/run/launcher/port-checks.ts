@@ -3,7 +3,7 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import { formatAddress, hostOf } from '../../../core/transport/address.ts';
-import { type Candidate, portOf } from '../../node/runtime/application-port.ts';
+import type { Candidate } from '../../node/parts/application-port.ts';
 import { type Address, type Roster, reporting } from '../decisions/roster.ts';
 import type { RunNode, RunState } from '../state/run-state.ts';
 import type { LauncherPort } from './route.ts';
@@ -92,7 +92,7 @@ export class PortChecks {
     if (reason === null) check.failures = 0;
     // A launcher that no longer renews its request is frozen or lost, and the election replaces it.
     else if (check.failures === 0 || check.endsAt !== endsAt) {
-      const name = portOf(node).nameOf(other.node);
+      const name = node.applicationPort.nameOf(other.node);
       check.failures += 1;
       check.endsAt = endsAt;
       check.problem = `It can't connect to ${name} at ${formatAddress(other)}: ${reason}.`;

@@ -3,7 +3,6 @@
 import { pause, waitAtMost } from '../../../core/base/clock.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { ApplicationNode, ApplicationStatus } from '../../../shared/health/application.ts';
-import { portOf } from '../../node/runtime/application-port.ts';
 import { choosing, HISTORY_FORMAT, type Roster, type RosterChange } from '../decisions/roster.ts';
 import { ELECTION, type EpochParts, leaseMsOf } from './epoch.ts';
 
@@ -71,15 +70,13 @@ async function outcomeOf(parts: TransferParts, to: NodeId, signal: AbortSignal):
     signal.throwIfAborted();
     if (node.leader !== 0 && isCandidate(parts, to)) seenAt = clock.now();
     if (clock.now() - seenAt > ABSENT_LEASES * leaseMsOf(settings))
-      throw new NotMoved(`${portOf(node).nameOf(to)} has not taken over`);
+      throw new NotMoved(`${node.applicationPort.nameOf(to)} has not taken over`);
     await pause(clock, POLL_MS);
   }
 }
 
 function isCandidate({ node }: TransferParts, id: NodeId): boolean {
-  return portOf(node)
-    .queue(ELECTION)
-    .some(one => one.node === id);
+  return node.applicationPort.queue(ELECTION).some(one => one.node === id);
 }
 
 function refusalOf(
@@ -95,11 +92,7 @@ function refusalOf(
     return `${name} does not have the serving release ${JSON.stringify(release)}. Restart it with that release first`;
   if (lacksRoom) return `${name} has no room for the application's data`;
   if (isBlocked(roster, Number(id))) return `another node can't connect to the --port of ${name}`;
-  if (
-    portOf(parts.node)
-      .queue(ELECTION)
-      .some(one => roster.launchers[one.node]?.isChosen)
-  )
+  if (parts.node.applicationPort.queue(ELECTION).some(one => roster.launchers[one.node]?.isChosen))
     return 'another move is in progress';
   if (!isCandidate(parts, Number(id)))
     return `${name} is still checking its copy of the data, waits after a failure, or stops`;

@@ -56,7 +56,3 @@ export class ApplicationPort {
     return this.absent.get(node)?.isGone === true;
   }
 }
-
-export function portOf(node: { readonly applicationPort: unknown }): ApplicationPort {
-  return node.applicationPort as ApplicationPort;
-}

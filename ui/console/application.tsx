@@ -1,7 +1,6 @@
 // The page of `kontiki run` below its summary: problems, the application and its start, nodes, failures and traffic.
 
 import type { ComponentChildren, JSX } from 'preact';
-import { shellWord } from '../../src/core/base/shell-word.ts';
 import type {
   ApplicationNode,
   ApplicationStart,
@@ -174,13 +173,18 @@ function Nodes({ report, status }: Props): JSX.Element {
           <div class="move">
             <p class="soft small">{w.move}</p>
             <Command
-              text={withUrl(`kontiki transfer-leader ${shellWord(successor.name)} --url URL`)}
+              text={withUrl(`kontiki transfer-leader ${argumentFor(successor)} --url URL`)}
             />
           </div>
         )}
       </div>
     </Section>
   );
+}
+
+/** A name that a shell would not take as one word is replaced by the id. */
+function argumentFor({ id, name }: ApplicationNode): string {
+  return /^\w[\w.:-]*$/.test(name) ? name : id;
 }
 
 function nodeCells(

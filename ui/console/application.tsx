@@ -25,7 +25,9 @@ export function applicationSentence(report: ClusterReport, status: ApplicationSt
   if (cause === 'NO_QUORUM') return w.application.noQuorum(report.votersUp, report.voters);
   if (cause === 'APPLICATION_DOWN') return w.application.down(status.start ?? {});
   const works = report.state === 'healthy' || report.state === 'fragile';
-  return works ? w.application.serves(report) : w.sentence(report);
+  if (!works) return w.sentence(report);
+  const hasNoSpare = cause === 'MEMBER_UNREACHABLE' && report.canLose === 0;
+  return w.application.serves(report) + (hasNoSpare ? w.application.noSpare : '');
 }
 
 export function ApplicationPage({ report }: { report: ClusterReport }): JSX.Element | null {

@@ -69,6 +69,14 @@ async function simulate(seed: number): Promise<string[]> {
   ];
   for (let i = 0; i < FAULTS; i++) {
     await wait(2000);
+    // The fault may hit a move of the application, which then fails.
+    if (dice.chance(0.4)) {
+      dice
+        .pick(machines)
+        .process!.launcher.transfer(dice.pick(machines).id)
+        .catch(() => {});
+      await wait(600);
+    }
     await dice.pick(faults)((dice.chance(0.7) && world.active) || dice.pick(machines));
   }
 

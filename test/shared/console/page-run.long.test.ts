@@ -56,6 +56,9 @@ test.runIf(hasBrowser)(
     await shows(page, 'h1', 'a rollout is not finished');
     await shows(page, row(updated), 'active', 'v4', 'yes');
     await shows(page, row(first), 'standby', 'v1', 'not the serving one');
+    await first.stop('SIGKILL');
+    await shows(page, 'h1', 'a node does not answer. No other node may fail.');
+    await shows(page, row(first), 'does not answer', 'last seen');
     await deploy(first, 'v4');
     await shows(page, row(first), 'v4', 'yes');
     await shows(page, 'h1', 'Healthy');

@@ -23,6 +23,7 @@ export const enApplication = {
       : canLose === 0
         ? 'Healthy: the application serves, but no node may fail.'
         : `Healthy: the application serves, and ${canLose} ${canLose === 1 ? 'node' : 'nodes'} may fail.`,
+  noSpare: ' No other node may fail.',
   down: ({ release }: Partial<ApplicationStart>) =>
     release === undefined
       ? 'Requests wait: the application serves on no node.'

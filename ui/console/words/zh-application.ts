@@ -19,6 +19,7 @@ export const zhApplication: typeof enApplication = {
       : canLose === 0
         ? '健康：应用正在提供服务，但不能失去任何节点。'
         : `健康：应用正在提供服务，还可容忍 ${canLose} 个节点故障。`,
+  noSpare: '不能再失去任何节点。',
   down: ({ release }) =>
     release === undefined
       ? '请求在等待：应用没有在任何节点上提供服务。'

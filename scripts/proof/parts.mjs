@@ -2,6 +2,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { MACHINE_NEEDS } from '../../test/support/requirements.ts';
 import { bin, root } from '../lib.mjs';
 
 /**
@@ -34,6 +35,7 @@ const mustRunAlone = path =>
 const isForProof = path =>
   path.endsWith('.proof.test.ts') ||
   mustRunAlone(path) ||
+  path in MACHINE_NEEDS ||
   textOf(path).includes('support/proof.ts');
 
 /** The commands for the proof's tests in these folders of `src` and `test`. */

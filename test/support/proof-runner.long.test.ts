@@ -1,11 +1,14 @@
 // The runner of `npm run proof`, and the reporter that keeps a skipped test from counting as passed.
 
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { NIGHTLY_PARTS, proofParts } from '../../scripts/proof/parts.mjs';
 import { runSteps } from '../../scripts/proof/runner.mjs';
+import config from '../../vitest.config.ts';
 import { removeDirectory, temporaryDirectory } from './process-ports.ts';
+import { MACHINE_NEEDS } from './requirements.ts';
 
 let directory: string;
 beforeEach(() => {
@@ -32,10 +35,32 @@ test('the proof continues after a failed command and a step that hangs', async (
   expect(readFileSync(later, 'utf8')).toBe('ran\n');
 });
 
+test('CI or the proof runs each test file', () => {
+  const steps = Object.values({ ...proofParts(true), ...NIGHTLY_PARTS }).flatMap(Object.values);
+  const inProof = steps.flatMap(({ commands }) => commands.flatMap(([, args]: Command) => args));
+  const files = globSync('{src,test,ui,lab,scripts,packages}/**/*.test.*', {
+    exclude: ['**/node_modules'],
+  });
+  expect(files.filter(file => !/^(src|test)\/.*\.test\.ts$/.test(file))).toEqual([]);
+  const notInCi = [
+    ...files.filter(file => file.includes('.proof.')),
+    ...Object.keys(MACHINE_NEEDS),
+  ];
+  expect(notInCi.filter(file => !inProof.includes(file))).toEqual([]);
+
+  const ci = ['test', 'check'].map(name => readFileSync(`scripts/${name}.mjs`, 'utf8')).join();
+  const inCi = ci.matchAll(/--project(?:=|', ')(\w+)/g).map(([, name]) => name);
+  const projects = config.test!.projects as { test: { name: string } }[];
+  expect(new Set([...inCi, 'proof'])).toEqual(new Set(projects.map(({ test }) => test.name)));
+});
+
+type Command = readonly [program: string, args: readonly string[]];
+
 test.each([
   [{}, 0, /^SKIPPED tests: 1 in a.test.js; missing here: no-such-program$/],
   [{ KONTIKI_PROOF: '1' }, 1, /^SKIPPED tests: 1 in a.test.js/],
   [{ KONTIKI_NO_SKIPS: '1' }, 1, /^FAILED a.test.js: no-such-program is missing/],
+  [{ KONTIKI_NO_SKIPS: '1', UNDECLARED: '1' }, 1, /^FAILED a.test.js: .* forbids skipping/],
 ])(
   'with %j a missing program gives exit code %i',
   { timeout: 60_000 },
@@ -49,7 +74,7 @@ test.each([
     writeFileSync(
       join(directory, 'a.test.js'),
       `import { hasProgram } from ${support('requirements.ts')};
-     test.runIf(hasProgram('no-such-program'))('selected', () => {});
+     test.runIf(!process.env.UNDECLARED && hasProgram('no-such-program'))('selected', () => {});
      test('other', () => {});`,
     );
     const args = [resolve('node_modules/vitest/vitest.mjs'), 'run', '-t', 'selected'];

@@ -7,10 +7,25 @@ import { delimiter, join } from 'node:path';
 /** The prefix of the log line by which a test's process reports a missing requirement to the reporter. */
 export const MISSING = 'missing requirement: ';
 
+/**
+ * The only files in which CI may skip a test, because its machine may lack something that no package gives. The proof
+ * runs them too, and skips nothing.
+ */
+export const MACHINE_NEEDS: Readonly<Record<string, string>> = {
+  'src/core/storage/system/direct-io.test.ts': 'ext4 or XFS',
+  'src/core/tls/private-secret.test.ts': 'root',
+  'src/core/transport/tcp/transport.test.ts': 'IPv6',
+  'src/etcd/server/network/listen.test.ts': 'IPv6',
+  'test/core/conformance/private-secret.long.test.ts': 'root',
+  'test/library/run/process-group.long.test.ts': 'process namespaces',
+};
+
+export const FORBIDS_SKIPS = process.env['KONTIKI_NO_SKIPS'] === '1';
+
 /** Returns `isMet`, or throws if it is false and skips are not allowed. */
 export function requirement(name: string, isMet: boolean): boolean {
   if (isMet) return true;
-  if (process.env['KONTIKI_NO_SKIPS'] === '1')
+  if (FORBIDS_SKIPS)
     throw new Error(`${name} is missing, and KONTIKI_NO_SKIPS=1 forbids skipping its tests`);
   console.warn(`${MISSING}${name}`);
   return false;

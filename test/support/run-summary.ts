@@ -1,12 +1,12 @@
 // A Vitest reporter that ends a run with the slowest files, one line for each failure and one line that says why tests
-// were skipped, because CI systems may keep only the end of a log. In the proof, a skipped test fails the run.
+// were skipped, because CI systems may keep only the end of a log. In CI and the proof, a skipped test fails the run.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import type { Reporter, TestModule, Vitest } from 'vitest/node';
 import { IS_PROOF } from './proof.ts';
-import { MISSING } from './requirements.ts';
+import { FORBIDS_SKIPS, MACHINE_NEEDS, MISSING } from './requirements.ts';
 
 const MESSAGE_LENGTH_MAX = 400;
 const SLOWEST_SHOWN = 5;
@@ -45,7 +45,10 @@ export class RunSummary implements Reporter {
         : skipped.map(({ file, count }) => `${count} in ${file}`).join(', ');
     const why = this.#missing.size > 0 ? `; missing here: ${[...this.#missing].join(', ')}` : '';
     console.error(`SKIPPED tests: ${where}${why}`);
-    if (IS_PROOF) process.exitCode = 1;
+    const forbidden = skipped.filter(({ file }) => FORBIDS_SKIPS && !(file in MACHINE_NEEDS));
+    for (const { file } of forbidden)
+      console.error(`FAILED ${file}: KONTIKI_NO_SKIPS=1 forbids skipping its tests`);
+    if (IS_PROOF || forbidden.length > 0) process.exitCode = 1;
   }
 
   /** Vitest also reports the tests that `-t` leaves out as skipped. */

@@ -229,15 +229,17 @@ describe('after a power cut at any call', { timeout: IS_PROOF ? 600_000 : 60_000
     await cluster.db(1).run('CREATE TABLE u (n)');
     for (let i = 1; i < 12; i++) await cluster.db(1).run(INSERT);
     const leader = await cluster.leader();
-    await until('the log is compacted', async () => {
-      await cluster.db(1).run('INSERT INTO u VALUES (1)');
-      return leader.report().raft.compacted.index > last.index;
-    });
+    const writeUntil = (what: string, isDone: () => boolean) =>
+      until(what, () => cluster.db(1).run('INSERT INTO u VALUES (1)').then(isDone));
+    await writeUntil(
+      'the log is compacted',
+      () => leader.report().raft.compacted.index > last.index,
+    );
     disk.watch();
     const follower = await cluster.start(3, { storage });
     await cluster.db(3).get('SELECT 1');
     disk.promised = 12;
-    await until(
+    await writeUntil(
       'the snapshot is removed',
       () => !disk.log.files().some(path => path.startsWith('snap')),
     );

@@ -45,6 +45,13 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     '',
   ),
   mutant(
+    'txn-local-by-one-branch',
+    'a transaction reads stale data if only its failure branch is linearizable',
+    'etcd/server/services/kv-service.ts',
+    'const ops = [...request.success, ...request.failure];',
+    'const ops = request.success;',
+  ),
+  mutant(
     'served-before-auth',
     'clients are served until authentication is on',
     'etcd/server/access/callers.ts',

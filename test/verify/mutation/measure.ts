@@ -1,11 +1,12 @@
 // Mutates Kontiki's own code, and prints the mutants that no test fails (docs/internals/test-coverage.md).
 //
-//   node test/verify/mutation/measure.ts TARGET [--sample 300] [--seed 1] [--resume] [--source TEXT] [TEST FILE ...]
+//   node test/verify/mutation/measure.ts TARGET [--sample 300] [--seed TEXT] [--resume] [--source TEXT] [TEST FILE ...]
 //
-// targets.ts has the targets. --resume keeps the results of the last run, and runs only changed test files. --source prints only mutants whose
+// targets.ts has the targets. The seed is by default the commit, so that no test was written for the sample.
+// --resume keeps the results of the last run, and runs only changed test files. --source prints only mutants whose
 // names contain the text. Exits with 1 below the target's share, or if a mutant that is listed as equivalent fails.
 
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
@@ -20,11 +21,14 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     sample: { type: 'string' },
-    seed: { type: 'string', default: '1' },
+    seed: { type: 'string' },
     source: { type: 'string', default: '' },
     resume: { type: 'boolean' },
   },
 });
+const seed =
+  values.seed ??
+  execFileSync('git', ['rev-parse', '--short=12', 'HEAD'], { encoding: 'utf8' }).trim();
 const [targetName = '', ...chosenTests] = positionals;
 const target = TARGETS[targetName];
 if (target === undefined) throw new Error(`name a target: ${Object.keys(TARGETS).join(' or ')}`);
@@ -50,7 +54,10 @@ for (const { name } of all) listed.delete(name);
 for (const name of listed.keys()) console.log(`listed, but no mutant: ${name}`);
 const { failed = 0, missed = 0, unlisted = 0, mislabelled = 0 } = counts;
 const share = failed / (failed + missed + unlisted);
-console.log(counts, `The tests fail ${(100 * share).toFixed(1)} % of the mutants that count.`);
+console.log(
+  counts,
+  `The tests fail ${(100 * share).toFixed(1)} % of the mutants that count, with --seed ${seed}.`,
+);
 if (share < target.shareMin || mislabelled > 0) process.exitCode = 1;
 
 function filesOf(patterns: readonly RegExp[]): string[] {
@@ -69,7 +76,7 @@ function mutantsOf({ sources }: Part): Mutant[] {
 function sampleOf(mutants: readonly Mutant[], size: number): Set<Mutant> {
   if (size >= mutants.length) return new Set(mutants);
   const rankOf = ({ name }: Mutant) =>
-    createHash('sha256').update(`${values.seed} ${name}`).digest().readUIntBE(0, 6);
+    createHash('sha256').update(`${seed} ${name}`).digest().readUIntBE(0, 6);
   return new Set(mutants.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, size));
 }
 
@@ -91,7 +98,7 @@ async function failuresOf(
   const files = new RunFiles(
     resolve(
       '.cache/mutation',
-      `${name}-${sample.size === all.length ? 'all' : `${values.seed}-${sample.size}`}`,
+      `${name}-${sample.size === all.length ? 'all' : `${seed}-${sample.size}`}`,
     ),
   );
   const clear = (path: string) =>

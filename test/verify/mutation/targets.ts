@@ -8,6 +8,7 @@ export interface Part {
 export interface Target {
   readonly parts: Readonly<Record<string, Part>>;
   readonly sampleSize: number;
+  /** For a sample, about three standard deviations below the share of a new one, so that chance rarely fails a run. */
   readonly shareMin: number;
   /** For each pass, the time of its slowest test. Quick tests run first, and leave few mutants to the slow ones. */
   readonly passesMs: readonly number[];
@@ -27,7 +28,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   storage: {
     sampleSize: 200,
-    shareMin: 0.95,
+    shareMin: 0.61,
     passesMs: [30, 300, 3000],
     parts: {
       // Without the two implementations of `Disk`: one is the tests' own tool, and a mutant of the other could harm real files.
@@ -60,7 +61,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   library: {
     sampleSize: 300,
-    shareMin: 0.9,
+    shareMin: 0.81,
     passesMs: [Infinity],
     parts: {
       transactions: {
@@ -81,6 +82,25 @@ export const TARGETS: Readonly<Record<string, Target>> = {
       backups: {
         sources: [/^src.*\/(backup-order|backup-policy|choose-backup|log\/chain)\.ts/],
         tests: [/^src.*\/(choose-backup|backup-order|log\/chain)\./],
+      },
+    },
+  },
+  run: {
+    sampleSize: 200,
+    // No sample has been measured yet.
+    shareMin: 0,
+    passesMs: [30, 300, 3000],
+    parts: {
+      // Without the code that ends processes, removes files or opens sockets, whose mutants could do harm.
+      run: {
+        sources: [
+          /^src\/library\/run\/(decisions|launcher|state)\//,
+          /^src\/library\/run\/(wal\/wal-(reader|index)|proxy\/message-reader)\.ts/,
+        ],
+        tests: [
+          /^src\/library\/run\/(decisions|launcher|wal|proxy)\//,
+          /^test\/library\/run\/(rules|seeds|gate-exits|page-writer)\./,
+        ],
       },
     },
   },

@@ -1,6 +1,6 @@
 // Schedules over whole clusters in virtual time, which begins in 1970.
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type Counter, NodeCluster } from '../../../../test/support/node-cluster.ts';
 import type { Clock } from '../../../core/base/clock.ts';
 import type {
@@ -268,8 +268,11 @@ test('options that make no schedule are refused at once, in words', async () => 
   await cluster.close();
 });
 
-test('a run that can not be ended, for the node has died under it, leaves the process free', async () => {
+test('a run whose node has died under it leaves no timer beyond a second', async () => {
   const cluster = await threeNodes();
+  const after = cluster.clock.after.bind(cluster.clock);
+  const fired = vi.fn((fire: () => void) => fire());
+  cluster.clock.after = (ms, fire) => after(ms, () => fired(fire));
   let finish: () => void = () => {};
   const work = () => new Promise<void>(resolve => (finish = resolve));
   const handle = cluster.node(1).schedule('job', { ...EVERY_SECOND, missed: 'run-all' }, work);
@@ -278,8 +281,14 @@ test('a run that can not be ended, for the node has died under it, leaves the pr
   finish();
   await cluster.clock.advance(5000);
   await cluster.run(handle.stop());
+  await cluster.run(cluster.node(1).kill());
   cluster.nodes.delete(1);
   await cluster.close();
+  await cluster.clock.advance(1000);
+  expect(fired).toHaveBeenCalled();
+  fired.mockClear();
+  await cluster.clock.advance(120_000);
+  expect(fired.mock.calls.length).toBe(0);
 });
 
 test("a leader's clock that is ahead is told in the logs of the others", async () => {

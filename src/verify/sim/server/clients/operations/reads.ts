@@ -167,16 +167,21 @@ export async function streamedRange(
 }
 
 export async function readTxn(caller: Caller): Promise<void> {
-  const isLocal = caller.random.chance(0.3);
+  const { random } = caller;
   const one = (): RequestOp => ({
     kind: 'range',
-    range: { ...drawRequest(caller), serializable: isLocal },
+    range: { ...drawRequest(caller), serializable: random.chance(0.5) },
   });
+  const branch = (): RequestOp[] => Array.from({ length: random.between(0, 2) }, one);
   const txn = {
     compare: [drawCompare(caller, drawOwner(caller))],
-    success: [one(), one()],
-    failure: [one()],
+    success: branch(),
+    failure: branch(),
   };
+  // As in etcd, one linearizable range in either branch makes the whole transaction linearizable.
+  const isLocal = [...txn.success, ...txn.failure].every(
+    op => op?.kind === 'range' && op.range.serializable,
+  );
   const op: RequestOp = { kind: 'txn', txn };
   const { response, oracle } = await caller.ask(calls.txn, txn, requirementOf(op), { isLocal });
   if (response === null) return;

@@ -6,6 +6,9 @@ import type { SqlCell } from '../../../shared/console/api.ts';
 import { ApiError } from '../../../shared/console/source.ts';
 import { logged } from '../../frameworks/console/admin.ts';
 import { requestOf } from '../../frameworks/console/http.ts';
+import type { SqlValue } from '../../sqlite/database.ts';
+import { pipelineOf, requestsOf } from '../../sqlite/drivers/libsql/hrana-requests.ts';
+import { pipelineJson, Rows } from '../../sqlite/drivers/libsql/hrana-results.ts';
 import { excerptOf } from '../../sqlite/sql/excerpt.ts';
 import { kindOf, statementsOf } from '../../sqlite/sql/statements.ts';
 import type { AdminParts } from './admin-port.ts';
@@ -30,7 +33,7 @@ export async function serveWrite(
     const write = () => runOnFile(launcher, file.path, sql, 'write');
     const { columns, rows, changes } = await logged(node, command, write, false);
     const cols = columns.map(name => ({ name }));
-    const values = rows.map(row => row.map(libsqlValueOf));
+    const values = new Rows(rows.map(row => row.map(sqlValueOf)));
     result = { response: { result: { cols, rows: values, affected_row_count: changes } } };
   } catch (error) {
     const code = error instanceof ApiError ? error.code : 'BAD_REQUEST';
@@ -38,14 +41,14 @@ export async function serveWrite(
     result = { error: { code, message: messageOf(error), outcome } };
   }
   response.writeHead(200, { 'Content-Type': 'application/json' });
-  response.end(JSON.stringify({ results: [result] }));
+  response.end(Buffer.concat(pipelineJson({ results: [result] })));
 }
 
 function statementIn(body: string): string {
-  const [execute, ...others] = JSON.parse(body).requests;
-  const [statement, second] = statementsOf(String(execute.stmt.sql));
-  const hasMore =
-    second !== undefined || others.some(({ type }: { type: string }) => type !== 'close');
+  const [first, ...others] = requestsOf(pipelineOf(body, false).requests);
+  const text = first?.type === 'execute' && first.statement.text;
+  const [statement, second] = typeof text === 'string' ? statementsOf(text) : [];
+  const hasMore = second !== undefined || others.some(({ type }) => type !== 'close');
   if (statement !== undefined && !hasMore && !['boundary', 'savepoint'].includes(kindOf(statement)))
     return statement;
   throw new ApiError(
@@ -54,10 +57,7 @@ function statementIn(body: string): string {
   );
 }
 
-function libsqlValueOf(cell: SqlCell): object {
-  if (cell === null) return { type: 'null' };
-  if (typeof cell !== 'object')
-    return { type: typeof cell === 'string' ? 'text' : 'float', value: cell };
-  if ('integer' in cell) return { type: 'integer', value: cell.integer };
-  return { type: 'blob', base64: Buffer.from(cell.hex, 'hex').toString('base64') };
+function sqlValueOf(cell: SqlCell): SqlValue {
+  if (cell === null || typeof cell !== 'object') return cell;
+  return 'integer' in cell ? BigInt(cell.integer) : Buffer.from(cell.hex, 'hex');
 }

@@ -1,4 +1,4 @@
-// Runs slow reads in child processes. `node:sqlite` can't interrupt a statement, so a thread would go on after the timeout, keep
+// Runs slow reads, and an operator's statements, in child processes. `node:sqlite` can't interrupt a statement, so a thread would go on after the timeout, keep
 // the WAL from being emptied, and delay the exit of the service. A process can be killed.
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -32,6 +32,8 @@ const PROGRAM = `
 const { DatabaseSync } = require('node:sqlite');
 const { Worker } = require('node:worker_threads');
 new Worker(${JSON.stringify(WATCHDOG)}, { eval: true, workerData: process.ppid }).unref();
+// VACUUM INTO makes a copy of the database.
+process.umask(0o077);
 process.send({ isReady: true });
 let db;
 let reads = 0;
@@ -43,16 +45,17 @@ function disconnectIfOutdated() {
   reads = 0;
   isOutdated = false;
 }
-process.on('message', ({ path, query, needsNewConnection, transaction }) => {
+process.on('message', ({ path, access, query, needsNewConnection, transaction }) => {
   if (transaction === 'end') {
     if (db?.isTransaction) db.exec('ROLLBACK');
     return disconnectIfOutdated();
   }
   let bytesLeft = query.budget?.bytes ?? Infinity;
+  let rowsLeft = query.isFirstOnly ? 1 : (access.rowsMax ?? Infinity);
   try {
     isOutdated ||= needsNewConnection;
     disconnectIfOutdated();
-    db ??= new DatabaseSync(path, { readOnly: true, timeout: ${BUSY_MS} });
+    db ??= new DatabaseSync(path, { readOnly: !access.writes, timeout: access.busyMs });
     if (transaction === 'begin') db.exec('BEGIN');
     if (transaction === 'continue' && !db.isTransaction) return process.send({ isSnapshotLost: true });
     // Loads a schema that has changed since the message was sent, so that the header fits the rows.
@@ -64,11 +67,12 @@ process.on('message', ({ path, query, needsNewConnection, transaction }) => {
     for (const row of statement.iterate(...query.parameters)) {
       if (query.shape === 'none') continue;
       if (query.budget) for (const cell of row) bytesLeft -= query.budget.cellBytes + (cell?.length ?? 0);
-      if (bytesLeft < 0) break;
-      if (rows.push(row) === ${ROWS_PER_MESSAGE}) process.send({ rows: rows.splice(0) });
-      if (query.isFirstOnly) break;
+      if (bytesLeft >= 0 && rowsLeft-- > 0 && rows.push(row) === ${ROWS_PER_MESSAGE}) process.send({ rows: rows.splice(0) });
+      // A write runs to its end, also if its rows are cut off.
+      if (!access.writes && (bytesLeft < 0 || rowsLeft === 0)) break;
     }
-    process.send({ rows, bytesLeft, isLast: true, columns: statement.columns() });
+    const changes = access.writes ? db.prepare('SELECT changes() AS n').get().n : 0;
+    process.send({ rows, bytesLeft, changes, isLast: true, columns: statement.columns() });
     statement.close?.();
     isOutdated ||= ++reads >= ${READS_PER_CONNECTION};
     disconnectIfOutdated();
@@ -83,7 +87,17 @@ process.on('message', ({ path, query, needsNewConnection, transaction }) => {
 /** No process of Node has started, so the statement has not run. */
 export class NoProcessError extends KontikiError {}
 
+export interface FileAccess {
+  readonly writes?: boolean;
+  /** The wait for a lock. */
+  readonly busyMs: number;
+  readonly rowsMax?: number;
+  /** Default: the variables of this process, and temporary files beside the database. */
+  readonly env?: NodeJS.ProcessEnv;
+}
+
 interface Answer {
+  readonly changes?: number;
   readonly isReady?: true;
   readonly bytesLeft?: number;
   readonly rows?: Row[];
@@ -101,7 +115,7 @@ interface Report {
   readonly transaction: TransactionStep | undefined;
   readonly rows: NonNullable<Result['rows']>;
   startedAt?: number;
-  end(error: unknown, columns?: Column[]): void;
+  end(error: unknown, columns?: Column[], changes?: number): void;
 }
 
 interface Runner {
@@ -116,12 +130,14 @@ interface Runner {
 
 export class ReportProcesses {
   readonly #path: string;
+  readonly #access: FileAccess;
   readonly #runners = new Set<Runner>();
   readonly #waiting = new Set<Report>();
   #isHeld = false;
   #isInTransaction = false;
 
-  constructor(path: string) {
+  constructor(path: string, access: FileAccess = { busyMs: BUSY_MS }) {
+    this.#access = access;
     this.#path = path;
   }
 
@@ -151,12 +167,11 @@ export class ReportProcesses {
         query,
         transaction,
         rows: [],
-        end: (error, columns = []) => {
+        end: (error, columns = [], changes = 0) => {
           ended.removeEventListener('abort', abort);
           this.#waiting.delete(report);
           if (report.startedAt !== undefined) onRan?.(performance.now() - report.startedAt);
-          if (error === null)
-            resolve({ rows: report.rows, columns, changes: 0, lastInsertRowid: 0 });
+          if (error === null) resolve({ rows: report.rows, columns, changes, lastInsertRowid: 0 });
           else reject(error);
           this.#startNext();
         },
@@ -223,14 +238,24 @@ export class ReportProcesses {
     const needsNewConnection = runner.hasOldSchema || checksIntegrity(query.sql);
     runner.hasOldSchema = false;
     if (runner.child.connected)
-      runner.child.send({ path: this.#path, query, needsNewConnection, transaction });
+      runner.child.send({
+        path: this.#path,
+        access: this.#access,
+        query,
+        needsNewConnection,
+        transaction,
+      });
   }
 
   #spawn(): Runner {
     // The service's preloads would run a second time.
     const { NODE_OPTIONS: _, ...env } = process.env;
     const child = spawn(process.execPath, ['--input-type=commonjs', '--eval', PROGRAM], {
-      env: { ...env, ELECTRON_RUN_AS_NODE: '1', SQLITE_TMPDIR: dirname(this.#path) },
+      env: this.#access.env ?? {
+        ...env,
+        ELECTRON_RUN_AS_NODE: '1',
+        SQLITE_TMPDIR: dirname(this.#path),
+      },
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
       serialization: 'advanced',
     });
@@ -268,6 +293,7 @@ export class ReportProcesses {
     report.end(
       failure === undefined ? null : Object.assign(new Error(failure.message), failure),
       columns,
+      answer.changes,
     );
   }
 

@@ -1,6 +1,6 @@
 // libsqlHandler(): libSQL's protocol over HTTP, with its token and its open streams.
 
-import { createHash, randomUUID, timingSafeEqual } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
 import { onAbort } from '../../../../core/base/abort.ts';
@@ -13,6 +13,7 @@ import { nodeOf, type SqlNode } from '../sql-client.ts';
 import { HttpError, pipelineOf, requestsOf, type StreamRequest } from './hrana-requests.ts';
 import { cursorJson, pipelineJson } from './hrana-results.ts';
 import { Stream } from './hrana-stream.ts';
+import { hasToken } from './token.ts';
 
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
 const STREAMS_MAX = 256;
@@ -106,7 +107,7 @@ interface Call {
 class HranaServer {
   readonly #node: SqlNode;
   readonly #client: Client;
-  readonly #tokenHash: Buffer;
+  readonly #token: string;
   /**
    * The streams that have a transaction or stored texts, by their batons, each of which is valid once. Any other stream is not
    * kept, because its baton encodes its whole state.
@@ -117,7 +118,7 @@ class HranaServer {
   constructor(node: SqlNode, token: string, holdMs: number | undefined) {
     this.#node = node;
     this.#client = clientOf(database(node)).withOptions(holdMs === undefined ? {} : { holdMs });
-    this.#tokenHash = hashOf(token);
+    this.#token = token;
   }
 
   async answer(call: Call): Promise<[status: number, body: Buffer[]]> {
@@ -132,8 +133,7 @@ class HranaServer {
   }
 
   async #route(call: Call): Promise<Buffer[]> {
-    const token = /^Bearer (.+)$/i.exec(String(call.header('authorization')))?.[1] ?? '';
-    if (!timingSafeEqual(hashOf(token), this.#tokenHash))
+    if (!hasToken(call.header('authorization'), this.#token))
       throw new HttpError(401, 'UNAUTHORIZED', 'the token of libsqlHandler() is missing or wrong.');
     const path = call.url.split('?', 1)[0]!;
     if (call.method === 'GET' && /\/v[23]$/.test(path)) return pipelineJson({});
@@ -261,8 +261,4 @@ async function textOf(body: Chunks): Promise<string> {
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString();
-}
-
-function hashOf(token: string): Buffer {
-  return createHash('sha256').update(token).digest();
 }

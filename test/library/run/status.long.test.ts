@@ -42,6 +42,7 @@ describe('the status', { timeout: 60_000 }, () => {
     expect(application).toMatchObject({ active: null, since: null, start: null });
     expect(application.nodes.filter(({ role }) => role === 'unreachable')).toHaveLength(2);
     expect(problems.map(({ name }) => name)).toContain('APPLICATION_DOWN');
+    expect(launcherOf(last).report.active).toBeNull();
     expect(metricsOf(world, last)).toMatch(/^kontiki_application_serving\{.*active="",.*\} 0$/m);
   });
 

@@ -21,7 +21,7 @@ export async function runOnFile(
 ): Promise<SqlRows & { readonly changes: number }> {
   const { route } = launcher;
   if (route?.gate === undefined) {
-    const { active, waitsFor } = launcher.status;
+    const { active, waitsFor } = launcher.report;
     const where =
       active === null
         ? waitsFor

@@ -8,7 +8,7 @@ import type { LocalProblem } from '../../../core/base/member-status.ts';
 import { unreachable } from '../../../core/raft/assert.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
-import type { ApplicationFacts } from '../../../shared/health/application.ts';
+import type { ApplicationFacts, ApplicationStatus } from '../../../shared/health/application.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import type { Candidate } from '../../node/parts/application-port.ts';
 import {
@@ -153,6 +153,11 @@ export class Launcher implements Router {
 
   get isReady(): boolean {
     return this.#unready === null;
+  }
+
+  /** As the console shows it. Unlike `status`, it names no node that is lost. */
+  get report(): ApplicationStatus {
+    return this.#parts.node.inspector.clusterReport().application!;
   }
 
   get status(): ApplicationFacts {

@@ -145,6 +145,30 @@ test('a small batch is one command with the changed bytes, and a large one has f
   expect([await world.run(written), drafts.mock.calls]).toEqual([true, []]);
 });
 
+test.each(['a staged batch has replaced', 'tidy() has deleted', 'a draft has overwritten'])(
+  'a row that %s is not patched from its earlier bytes',
+  async event => {
+    const { world, states, claim } = await opened(1);
+    const writer = await world.run(claim(states[0]!));
+    const [own, other] = [1, 2].map(value => Buffer.alloc(PAGE_SIZE, value)) as [Buffer, Buffer];
+    const write = (...parts: Part[]) => world.run(writer.write(batchOf(...parts)));
+    const only = (bytes: Buffer): Part => ({
+      pages: [[2, bytes]],
+      size: { pageSize: PAGE_SIZE, pageCount: 2 },
+    });
+    await write(only(own));
+    if (event.includes('staged')) await write({ pages: [] }, only(other));
+    else if (event.includes('draft'))
+      await world.run(writer.write(batchOf(only(other)), roster => roster));
+    else {
+      await write(lastPart());
+      while (!writer.isTidy) await world.run(writer.tidy());
+    }
+    await write(only(own));
+    expect(pagesIn(states[0]!, writer.pointer.batch, 2)[1]).toBe(hexOf(own));
+  },
+);
+
 test('after an error that no retry ends, the epoch writes nothing more', async () => {
   const { world, states, claim } = await opened(1);
   const writer = await world.run(claim(states[0]!));

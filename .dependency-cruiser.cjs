@@ -164,9 +164,10 @@ const RUN_LAYERS = [
   ['decisions'],
   ['state'],
   ['launcher'],
-  ['process', 'proxy'],
+  ['process', 'proxy', 'copy'],
   ['file'],
   ['wal', 'admin'],
+  ['folder'],
   [LOOSE],
 ];
 

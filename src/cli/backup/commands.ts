@@ -81,7 +81,7 @@ const exportCommand = buildCommand<Record<never, never>, [string, string, string
           'TARGET',
           'CLUSTER@INDEX or CLUSTER@TIME. An only cluster can be left out',
         ),
-        argument(String, 'FILE', 'The SQLite file to create'),
+        argument(String, 'FILE', 'The SQLite file to create, or the folder for kontiki run --dir'),
       ],
     },
   },

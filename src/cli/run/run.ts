@@ -1,6 +1,7 @@
 // `kontiki run`: takes its settings from flags and variables, and ends on a signal.
 
 import { constants } from 'node:os';
+import { looksLikeUrl } from '../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../core/base/errors.ts';
 import { plainValue } from '../../core/base/variables.ts';
 import type { RunOptions } from '../../library/run/run.ts';
@@ -13,12 +14,12 @@ import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting, usageError } from '../terminal/report.ts';
 import { printable } from '../terminal/table.ts';
 import { parsePort } from '../terminal/values.ts';
+import { type DataFlags, dataSettingsOf } from './data-settings.ts';
 import { ELECTION_MS_MIN, parseElectionTimeout } from './election-timeout.ts';
 import { type LogFlags, runLogger } from './run-log.ts';
 import { runUnderInit } from './under-init.ts';
 
-export interface RunFlags extends LogFlags {
-  readonly file: string;
+export interface RunFlags extends DataFlags, LogFlags {
   readonly ready: string;
   readonly port?: number;
   readonly appPort?: never;
@@ -54,8 +55,10 @@ export function run(this: CliContext, flags: RunFlags, ...command: string[]): Pr
     const location = flags.backup ?? variable(env, 'KONTIKI_BACKUP');
     const opened = location === undefined ? undefined : await openStore(location, env);
     const backups = opened && { ...BACKUPS, store: opened.store };
+    const backupDirectory = location === undefined || looksLikeUrl(location) ? undefined : location;
     try {
-      await runApplication({ ...settings, command, backups, logger, signal: stopSignal() });
+      const signal = stopSignal();
+      await runApplication({ ...settings, command, backups, backupDirectory, logger, signal });
       return ExitCode.OK;
     } catch (error) {
       if (!(error instanceof KontikiError || error instanceof UnusableState)) throw error;
@@ -75,14 +78,14 @@ export function run(this: CliContext, flags: RunFlags, ...command: string[]): Pr
 function settingsOf(
   flags: RunFlags,
   env: Environment,
-): Omit<RunOptions, 'command' | 'backups' | 'logger' | 'signal'> {
+): Omit<RunOptions, 'command' | 'backups' | 'backupDirectory' | 'logger' | 'signal'> {
   const sqlToken = variable(env, 'KONTIKI_SQL_TOKEN');
   if (sqlToken !== undefined && sqlToken.length < TOKEN_CHARS_MIN)
     throw usageError(`KONTIKI_SQL_TOKEN must have at least ${TOKEN_CHARS_MIN} characters.`, [
       'openssl rand -hex 32     makes one',
     ]);
   return {
-    ...{ file: flags.file, ready: flags.ready, sqlToken },
+    ...{ data: dataSettingsOf(flags, env), ready: flags.ready, sqlToken },
     ...{ startMs: flags.startTimeout, stopMs: flags.stopTimeout },
     name: variable(env, 'KONTIKI_NAME') ?? NAME,
     dataDir: flags.dataDir ?? variable(env, 'KONTIKI_DATA_DIR'),

@@ -6,24 +6,25 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { sqlite } from '../sqlite/native.ts';
 import { LocalApplication } from './application.ts';
-import { LocalFile } from './file/database-file.ts';
-import { OtherState } from './file/other-state.ts';
+import { dataTaker } from './data.ts';
 import { HAS_PROCESS_LIST, openedBy } from './process/process-list.ts';
 
-const NOTHING = { pageSize: 0, pageCount: 0, chunk: () => new Uint8Array() };
+const NOTHING = { batch: 0, pageSize: 0, pageCount: 0, chunk: () => new Uint8Array() } as never;
 
 /** Resolves once the script has written a line to $OUT. The file $DB is a database with a rollback journal. */
 async function started(script: string) {
   const folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-application-'));
   const log = (): void => {};
-  const file = new LocalFile(join(folder.path, 'data.db'), log);
+  const settings = { file: join(folder.path, 'data.db'), isConfirmed: true };
+  const data = dataTaker(settings, { dataDir: undefined, backupDirectory: undefined, log })();
+  const file = data.local;
   const db = new (sqlite().DatabaseSync)(file.path);
   db.exec('PRAGMA synchronous = OFF; CREATE TABLE t (a)');
   db.close();
   const OUT = join(folder.path, 'out');
   fs.writeFileSync(OUT, '');
   const application = await LocalApplication.start({
-    ...{ file, log, otherState: new OtherState(file.path, [], log) },
+    ...{ data, log },
     command: ['sh', '-c', script],
     env: { PATH: process.env['PATH'], HOST: '0.0.0.0', PORT: '80', DB: file.path, OUT },
     ready: { path: '/', headers: {} },

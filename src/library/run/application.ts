@@ -1,26 +1,17 @@
-// One start of the application's command, and the launcher's attachment to the file that it has opened.
+// One start of the application's command, and the launcher's attachment to its data.
 
-import * as fs from 'node:fs';
-import { setTimeout as pause } from 'node:timers/promises';
 import { waitAtMost } from '../../core/base/clock.ts';
 import type { Log } from '../../core/base/log.ts';
 import { systemClock } from '../../core/base/system-clock.ts';
-import { isBusy } from './file/busy.ts';
-import type { LocalFile } from './file/database-file.ts';
-import { headerAt } from './file/file-pages.ts';
-import { usesFile } from './file/file-use.ts';
-import { notSqliteError } from './file/not-sqlite.ts';
-import { databasesOf, type OtherState } from './file/other-state.ts';
+import type { Data } from './data.ts';
 import type { OpenRequest } from './launcher/open-requests.ts';
-import type { Application, Changes, Exit, StoredFile, Unready } from './launcher/site.ts';
+import type { Application, Changes, Exit, StoredPages, Unready } from './launcher/site.ts';
 import { ProcessGroup } from './process/process-group.ts';
 import { listeningPortsOf } from './process/process-list.ts';
 import { type Answer, ask, freePort, LOOPBACK, type ReadyRequest } from './process/ready-check.ts';
 import { UploadWatch } from './process/upload-watch.ts';
+import type { Attachment } from './wal/follow-database.ts';
 import { KEEP_LOCKS, lostLocksText } from './wal/lock-guard.ts';
-import { LockWatch } from './wal/lock-watch.ts';
-import { limitWal } from './wal/wal-limits.ts';
-import { WalReader } from './wal/wal-reader.ts';
 
 export interface CommandSettings {
   readonly command: readonly string[];
@@ -29,18 +20,14 @@ export interface CommandSettings {
 }
 
 interface ApplicationParts extends CommandSettings {
-  readonly file: LocalFile;
-  readonly otherState: OtherState;
+  readonly data: Data;
   readonly log: Log;
 }
 
-const BUSY_RETRY_MS = 20;
-const BUSY_MS_MAX = 10_000;
 const HEARTBEAT_MS = 1000;
 const RESTORE_MS = 3000;
 /** The processes are inspected at most this often, because that reads many files. */
 const INSPECT_MS = 2000;
-const OTHER_STATE_MS = 30_000;
 
 export class LocalApplication implements Application {
   host: string = LOOPBACK[0];
@@ -51,20 +38,21 @@ export class LocalApplication implements Application {
   readonly #parts: ApplicationParts;
   readonly #group: ProcessGroup;
   readonly #uploads: UploadWatch;
-  readonly #timers: NodeJS.Timeout[];
-  #reader: WalReader | null = null;
+  readonly #attachment: Attachment;
+  readonly #timer: NodeJS.Timeout;
   #hasWarnedOfLocks = false;
   #otherPorts = { ports: [] as number[], at: performance.now() };
 
   private constructor(parts: ApplicationParts, port: number) {
-    const { command, env, file, log } = parts;
+    const { command, env, data, log } = parts;
     this.#parts = parts;
     this.port = port;
+    this.#attachment = data.attachment();
     this.#uploads = new UploadWatch(port);
     const variables = { ...env, PORT: String(port), HOST: LOOPBACK[0] };
-    this.#group = new ProcessGroup(command, variables, file.recordPath);
+    this.#group = new ProcessGroup(command, variables, data.local.recordPath);
     this.exited = this.#group.exited;
-    this.#timers = [setInterval(() => file.stillOwns(), HEARTBEAT_MS)];
+    this.#timer = setInterval(() => data.local.stillOwns(), HEARTBEAT_MS);
     const { id } = this.#group;
     if (id !== undefined)
       log('info', `started the application as process ${id}, with PORT=${port}`);
@@ -107,18 +95,10 @@ export class LocalApplication implements Application {
     return this.#uploads.hasReadMore(requests);
   }
 
-  async attach(stored: StoredFile, signal: AbortSignal): Promise<Changes> {
-    const { file, otherState } = this.#parts;
-    this.#checkFile(stored);
-    if (!(await usesFile(file.path, this.#group.processes, () => this.probe())))
-      throw this.#unusedError();
-    const reader = await this.#openReader(stored, signal);
-    this.#reader = reader;
-    void limitWal(reader, this.#group, (pid, mustRestart) => this.#lostLocks(pid, mustRestart));
-    const check = () => otherState.check(this.#group.processes);
-    this.#timers.push(setInterval(check, OTHER_STATE_MS));
-    check();
-    return reader;
+  attach(stored: StoredPages, signal: AbortSignal): Promise<Changes> {
+    const running = { group: this.#group, signal, log: this.#parts.log };
+    const [probe, lostLocks] = [() => this.probe(), this.#lostLocks.bind(this)];
+    return this.#attachment.attach({ ...running, probe, lostLocks }, stored);
   }
 
   async stop(graceMs: number): Promise<void> {
@@ -131,11 +111,11 @@ export class LocalApplication implements Application {
 
   async close(): Promise<void> {
     // The application may be restoring the folder, and a kill would leave half of it.
-    if (this.#parts.file.isLost) await waitAtMost(systemClock, RESTORE_MS, this.exited);
+    if (this.#parts.data.local.isLost) await waitAtMost(systemClock, RESTORE_MS, this.exited);
     await this.#group.kill();
-    await this.#reader?.close();
-    for (const timer of this.#timers) clearInterval(timer);
-    this.#parts.file.stillOwns();
+    await this.#attachment.close();
+    clearInterval(this.#timer);
+    this.#parts.data.local.stillOwns();
   }
 
   /** Rule 18. */
@@ -154,51 +134,6 @@ export class LocalApplication implements Application {
     this.#hasWarnedOfLocks = true;
     this.mustRestart ||= mustRestart;
   }
-
-  /** Throws if the launcher can't follow the file. */
-  #checkFile(stored: StoredFile): void {
-    const { path } = this.#parts.file;
-    const sizeOf = (end: string) => fs.statSync(path + end, { throwIfNoEntry: false })?.size;
-    if (sizeOf('') === undefined || !fs.statSync(path).isFile()) throw this.#unusedError();
-    const header = sizeOf('') === 0 ? undefined : headerAt(path);
-    if (header === null) throw notSqliteError(path);
-    // With exclusive locking, SQLite keeps the index of the WAL in its own memory.
-    if (sizeOf('-wal') && !sizeOf('-shm')) throw lockedError(path);
-    if (stored.pageCount > 0 && header?.isWal === false)
-      this.#parts.log(
-        'warn',
-        `the application has taken ${path} out of WAL mode, and the launcher switches it back. A connection that sets another journal_mode from now on gets the error "database is locked", so set it to WAL`,
-      );
-  }
-
-  async #openReader(stored: StoredFile, signal: AbortSignal): Promise<WalReader> {
-    const { path, spillPath, writtenAtMs } = this.#parts.file;
-    const locks = new LockWatch(path, () => this.#group.processes);
-    for (const until = performance.now() + BUSY_MS_MAX; ; await pause(BUSY_RETRY_MS)) {
-      signal.throwIfAborted();
-      try {
-        return new WalReader({ path, spillPath, stored, writtenAtMs, locks });
-      } catch (error) {
-        if (!isBusy(error)) throw error;
-        if (performance.now() > until) throw lockedError(path);
-      }
-    }
-  }
-
-  #unusedError(): Error {
-    const { path } = this.#parts.file;
-    const others = databasesOf(this.#group.processes, path);
-    const seen = others.length === 0 ? '' : ` It has ${others.join(' and ')} open.`;
-    return new Error(
-      `the application answers, but has not opened ${path} with SQLite to do so. Its writes may not be replicated.${seen} Set --file to the database that its server uses. If it connects at its first query or for each request, choose a path for --ready that reads the database`,
-    );
-  }
-}
-
-function lockedError(path: string): Error {
-  return new Error(
-    `the application keeps ${path} locked, so the launcher can't read it. It must not use PRAGMA locking_mode = EXCLUSIVE or a driver without SQLite's shared WAL index, or leave a transaction open`,
-  );
 }
 
 function problemOf(answer: Exclude<Answer, 'refused'>, path: string): string | null {

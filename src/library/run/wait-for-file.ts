@@ -2,7 +2,6 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Log } from '../../core/base/log.ts';
-import { LocalFile } from './file/database-file.ts';
 import { PathInUse } from './file/path-record.ts';
 
 const POLL_MS = 100;
@@ -16,11 +15,11 @@ export interface FileWait {
 }
 
 /** Resolves to null if the signal ends the wait. */
-export async function waitForFile(given: string, wait: FileWait): Promise<LocalFile | null> {
+export async function waitForFile<T>(take: () => T, wait: FileWait): Promise<T | null> {
   for (let logAt = 0; !wait.signal.aborted; await pause(POLL_MS)) {
     let problem: string;
     try {
-      return new LocalFile(given, wait.log);
+      return take();
     } catch (error) {
       if (!(error instanceof PathInUse)) throw error;
       problem = error.message;
@@ -30,7 +29,7 @@ export async function waitForFile(given: string, wait: FileWait): Promise<LocalF
     logAt = performance.now() + REMIND_MS;
     wait.log(
       'warn',
-      `${problem}, so this one waits. Stop it, and this one takes over. If both are meant to run, give each its own --file, and tell its application that path`,
+      `${problem}, so this one waits. Stop it, and this one takes over. If both are meant to run, give each its own --dir or --file, and tell its application that path`,
     );
   }
   return null;

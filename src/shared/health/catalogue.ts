@@ -546,9 +546,9 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     only: 'library',
     severity: 'warning',
     meaning:
-      "The node has found a database at the path of --file that is not the cluster's, or that another process still used, and has moved it.",
+      "The node has found data at the path of --dir or --file that is not the cluster's, or that another process still used, and has moved it.",
     advice:
-      'If that file has the data that you want, load it with `kontiki replace`. Then delete it, or move it elsewhere.',
+      'If that is the data that you want, load it with `kontiki replace`. Then delete it, or move it elsewhere.',
   },
   FILE_SLOWS_ANSWERS: {
     only: 'library',

@@ -1,6 +1,6 @@
 // What released builds of `kontiki run` have stored opens whole.
 
-import { readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Launchers, type Member } from '../../library/run/launchers.ts';
@@ -43,6 +43,33 @@ describe.each(RELEASES_WITH_RUN)('data that %s has stored', release => {
     await expectContents(member);
     expect(await member.call('add', 'a')).toBe(1);
     expectNothingSetAside(member);
+  });
+
+  test.each([
+    ['stays at its earlier path', false],
+    ['is moved into the folder', true],
+  ])('a cluster of one gains a folder, while its file %s', async (_, isMoved) => {
+    await using cluster = await Launchers.create(1);
+    const member = cluster.members[0]!;
+    unpack(sampleFile(release, 'run-one'), member.folder);
+    const [dir, file] = [join(member.folder, 'app'), join(member.folder, 'app/data.db')];
+    mkdirSync(dir);
+    writeFileSync(join(dir, 'count'), '7');
+    if (isMoved) renameSync(member.file, file);
+    await cluster.startAll({ dir, file });
+    await expectContents(member);
+    expect(await member.call('add', 'renamed')).toBe(8);
+  });
+
+  test('empty members with a folder restore the backup of a single file', async () => {
+    using backup = new Sample(release, 'run-backup');
+    const start = ({ folder }: Member) => ({
+      ...{ dir: join(folder, 'app'), file: join(folder, 'app/db/data.db') },
+      flags: ['--backup', backup.directory, '--files-from', `127.0.0.1:${PEER_PORTS[1]}`],
+    });
+    await using cluster = await Launchers.create(3, start, PEER_PORTS);
+    await cluster.startAll();
+    await expectContents(await cluster.active());
   });
 
   test('empty members restore the backup, and its log across a failover', async () => {

@@ -23,10 +23,13 @@ export interface Start {
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly command?: readonly string[];
   readonly cwd?: string;
-  readonly file?: string;
+  /** Null for none. */
+  readonly file?: string | null;
+  readonly dir?: string | undefined;
   readonly ready?: string;
   readonly port?: number;
-  readonly dataDir?: string;
+  /** Null for the default. */
+  readonly dataDir?: string | null;
 }
 
 export async function until<T>(
@@ -85,26 +88,30 @@ export class Member {
   start(given: Start = {}): this {
     const { members, folder, defaults } = this.#cluster;
     const start = { ...defaults(this), ...given };
-    const { flags = [], file = this.file, ready = '/health', cwd = this.folder } = start;
+    const { flags = [], dir, file = this.file, ready = '/health', cwd = this.folder } = start;
     const { command = ['sh', '-c', `"${process.execPath}" --no-warnings "${APP}"; exit $?`] } =
       start;
     const peers = members.map(({ peerPort }) => `127.0.0.1:${peerPort}`).join();
     const env = {
       ...process.env,
-      ...{ DB: this.file, STARTS: join(folder, 'starts'), KONTIKI_ONE_MACHINE: 'true' },
+      ...{
+        DB: dir === undefined ? this.file : (file ?? join(dir, 'data.db')),
+        STARTS: join(folder, 'starts'),
+        KONTIKI_ONE_MACHINE: 'true',
+      },
       ...{ KONTIKI_ADMIN_PORT: `${this.adminPort}`, KONTIKI_SQL_TOKEN: TOKEN, HOST: '127.0.0.1' },
+      ...{ KONTIKI_FILE_ONLY: dir === undefined ? 'true' : undefined, DATA: dir },
       KONTIKI_LOG_FORMAT: 'console',
       ...(members.length > 1 && { KONTIKI_PEERS: peers, KONTIKI_ADDRESS: this.name }),
       ...(members.length > 1 && { KONTIKI_RELEASE: 'first' }),
       ...{ ...defaults(this).env, ...given.env },
     };
     const own = [
-      '--file',
-      file,
+      ...(file === null ? [] : ['--file', file]),
+      ...(dir === undefined ? [] : ['--dir', dir]),
       '--ready',
       ready,
-      '--data-dir',
-      start.dataDir ?? this.dataDir,
+      ...(start.dataDir === null ? [] : ['--data-dir', start.dataDir ?? this.dataDir]),
       '--port',
       `${start.port ?? this.port}`,
     ];

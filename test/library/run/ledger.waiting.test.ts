@@ -1,8 +1,9 @@
 // Clients add to counters and read them through all nodes of `kontiki run`, while real processes fail. Their histories must
-// be linearizable. CI has each fault once, and the proof several times and with a real full disk.
+// be linearizable. The counters are rows, a file and uploads. CI has each fault once, and the proof several times, with a
+// real full disk, and also for a single file.
 
 import { execFileSync } from 'node:child_process';
-import { rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -18,9 +19,15 @@ import { IS_PROOF } from '../../support/proof.ts';
 import { Launchers, type Member, type Start, until } from './launchers.ts';
 
 type Input = CounterInput & { readonly name: string };
-type Fault = (active: Member, cluster: Launchers) => Promise<unknown>;
+type Fault = (
+  active: Member,
+  cluster: Launchers,
+  clients: { isPaused: boolean },
+) => Promise<unknown>;
 
-const NAMES = ['a', 'b', 'c', 'd'];
+const NAMES = { file: ['a', 'b', 'c', 'd'], folder: ['a', 'b', 'renamed', 'uploads'] };
+/** A write reaches the backup within about three seconds. */
+const BACKUP_MS = 4000;
 const CALL_MS = 3000;
 const GOOD: Start = { flags: ['--release', 'good'] };
 
@@ -68,6 +75,17 @@ const FAULTS: Record<string, Fault> = {
     await cluster.active();
     await restart(standby, 'SIGTERM');
   },
+  async 'a restore'(active, cluster, clients) {
+    clients.isPaused = true;
+    await pause(BACKUP_MS);
+    // An orderly stop completes the backup also on a slow machine.
+    await active.stop();
+    await cluster.stopAll();
+    for (const { folder } of cluster.members)
+      for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true });
+    await cluster.startAll();
+    clients.isPaused = false;
+  },
   async 'a full disk'(active, cluster) {
     const filler = join(active.folder, 'filler');
     // Mounting needs special rights, which the proof has. A limit on the size of files fails the same writes.
@@ -83,8 +101,14 @@ const FAULTS: Record<string, Fault> = {
   },
 };
 
-async function verdictAfter(faults: readonly string[], start: Start): Promise<string> {
-  await using cluster = await Launchers.create(3, () => start);
+async function verdictAfter(faults: readonly string[], start: Start, kind: keyof typeof NAMES) {
+  const names = NAMES[kind];
+  await using cluster: Launchers = await Launchers.create(3, ({ folder }) => ({
+    ...start,
+    ...(kind === 'folder' && { dir: join(folder, 'app'), file: join(folder, 'app/data.db') }),
+    env: { ...start.env, KONTIKI_BACKUP: join(cluster.folder, 'backups') },
+  }));
+  mkdirSync(join(cluster.folder, 'backups'));
   await using mounts = new AsyncDisposableStack();
   for (const { folder } of IS_PROOF ? cluster.members : []) {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=250m', 'tmpfs', folder]);
@@ -110,9 +134,11 @@ async function verdictAfter(faults: readonly string[], start: Start): Promise<st
     if (outcome.outcome === 'ok') answered += 1;
     return outcome.outcome;
   };
+  const control = { isPaused: false };
   const clients = Array.from({ length: 8 }, async () => {
     while (!isDone) {
-      const name = dice.pick(NAMES);
+      while (control.isPaused && !isDone) await pause(100);
+      const name = dice.pick(names);
       const outcome = await call(
         dice.pick(cluster.members),
         dice.chance(0.5) ? { kind: 'add', by: 1, name } : { kind: 'get', name },
@@ -127,13 +153,13 @@ async function verdictAfter(faults: readonly string[], start: Start): Promise<st
       () => `no progress before ${name}\n${cluster.logs}`,
     );
     await Promise.all(cluster.members.map(member => member.ready()));
-    await FAULTS[name]!(await cluster.active(), cluster);
+    await FAULTS[name]!(await cluster.active(), cluster, control);
   }
   isDone = true;
   await Promise.all(clients);
   await restart(await cluster.active(), 'SIGKILL');
   const last = await cluster.active();
-  for (const name of NAMES) expect(await call(last, { kind: 'get', name }, 60_000)).toBe('ok');
+  for (const name of names) expect(await call(last, { kind: 'get', name }, 60_000)).toBe('ok');
   expect(await last.call('sql', 'PRAGMA integrity_check')).toEqual([{ integrity_check: 'ok' }]);
   return checkLinearizable<number, Input, CounterOutput>(history, {
     ...counterModel(),
@@ -142,13 +168,16 @@ async function verdictAfter(faults: readonly string[], start: Start): Promise<st
 }
 
 describe('a ledger under kontiki run', { timeout: IS_PROOF ? 1_800_000 : 300_000 }, () => {
-  test('is linearizable', async () => {
-    const faults = Array.from({ length: IS_PROOF ? 3 : 1 }, () => Object.keys(FAULTS)).flat();
-    expect(await verdictAfter(faults, GOOD)).toBe('legal');
-  });
+  test.each(IS_PROOF ? (['folder', 'file'] as const) : (['folder'] as const))(
+    'is linearizable with a %s',
+    async kind => {
+      const faults = Array.from({ length: IS_PROOF ? 3 : 1 }, () => Object.keys(FAULTS)).flat();
+      expect(await verdictAfter(faults, GOOD, kind)).toBe('legal');
+    },
+  );
 
   test('is not without the gate', async () => {
     const env = { NODE_OPTIONS: `--import ${join(import.meta.dirname, 'without-gate.mjs')}` };
-    expect(await verdictAfter(['a partition'], { ...GOOD, env })).toBe('illegal');
+    expect(await verdictAfter(['a partition'], { ...GOOD, env }, 'folder')).toBe('illegal');
   });
 });

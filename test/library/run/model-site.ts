@@ -72,6 +72,8 @@ async function* partsOf(from: Image, to: Image): AsyncGenerator<Part, void> {
 export class ModelSite implements Site, DatabaseFile {
   readonly file = this;
   readonly path = 'data.db';
+  readonly isFolder = false;
+  readonly database = this.path;
   readonly folder = 'data.db.kontiki';
   lacksRoom: string | null = null;
   paths: PathCost[] = [];

@@ -4,9 +4,9 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { ReadyCopy } from '../../../src/library/run/copy/ready-copy.ts';
 import { withAccess } from '../../../src/library/run/decisions/roster.ts';
-import { ReadyCopy } from '../../../src/library/run/file/ready-copy.ts';
-import { storedFile } from '../../../src/library/run/launcher/epoch.ts';
+import { storedFile } from '../../../src/library/run/launcher/stored-file.ts';
 import { PageWriter, type Part } from '../../../src/library/run/state/page-writer.ts';
 import { RunState } from '../../../src/library/run/state/run-state.ts';
 import type { Page } from '../../../src/library/sqlite/import-export/page-tables.ts';
@@ -54,7 +54,7 @@ async function opened({ isUpgraded = true } = {}) {
     Object.assign(model, isWhole ? { image, pageSize } : { writer: await claim() });
   }
   const copied = () => {
-    const bytes = fs.readFileSync(copy.path);
+    const bytes = fs.readFileSync(copy.root);
     return Array.from(
       { length: bytes.length / model.pageSize },
       (_, i) => bytes[(i + 1) * model.pageSize - 1],
@@ -105,25 +105,10 @@ test.each([
   const { state, copy, current, write, copied } = await opened({ isUpgraded });
   await write(Array(12).fill(1));
   await copy.catchUp(current);
-  disturb(copy.path, state);
+  disturb(copy.root, state);
+  copy.distrust();
   await write(Array(12).fill(1).with(5, 2));
   const reads = vi.spyOn(state, 'chunk');
   await copy.catchUp(current);
   expect([reads.mock.calls.length, copied()]).toEqual([chunks, Array(12).fill(1).with(5, 2)]);
-});
-
-test.each([
-  ['nothing else', () => {}, true],
-  ['a WAL', (path: string) => fs.writeFileSync(`${path}-wal`, ''), false],
-  ['a second name', (path: string) => fs.linkSync(path, `${path}.mine`), false],
-])("an earlier epoch's file with %s is overwritten in place: %s", async (_, prepare, isReused) => {
-  const { copy, current, write, copied } = await opened();
-  await write([1, 2]);
-  fs.writeFileSync(copy.path, Buffer.alloc(200_000, 9));
-  prepare(copy.path);
-  const earlier = fs.openSync(copy.path, 'r');
-  onTestFinished(() => fs.closeSync(earlier));
-  await copy.catchUp(current);
-  expect([copied(), fs.existsSync(`${copy.path}-wal`)]).toEqual([[1, 2], false]);
-  expect(fs.readFileSync(earlier)[0]).toBe(isReused ? 1 : 9);
 });

@@ -4,8 +4,8 @@ import { pause } from '../../../src/core/base/clock.ts';
 import { NO_REQUESTS } from '../../../src/core/base/launcher-status.ts';
 import { DevCluster } from '../../../src/library/node/dev/dev-cluster.ts';
 import { systemSurroundings } from '../../../src/library/node/open/system-surroundings.ts';
-import { storedFile } from '../../../src/library/run/launcher/epoch.ts';
 import { Launcher } from '../../../src/library/run/launcher/launcher.ts';
+import { storedFile } from '../../../src/library/run/launcher/stored-file.ts';
 import { RunState } from '../../../src/library/run/state/run-state.ts';
 import {
   oneWriterDatabase,

@@ -193,7 +193,7 @@ describe('the reader of the WAL', () => {
     const path = newFile();
     const copy = new Copy(path);
     await copy.update();
-    expect(databasesOf([process.pid], path)).not.toContain(path);
+    expect(databasesOf([process.pid], [path])).not.toContain(path);
     await execute(path, "db.exec('INSERT INTO t VALUES (1, 1)'); db.close()");
     expect(await copy.equals(path)).toBe(true);
   });

@@ -18,7 +18,7 @@ export function checkOutsideBuild(absoluteDataDir: string, warn: (text: string) 
   const danger = `the data directory ${absoluteDataDir} is inside ${folder}, which the next build may delete.`;
   if (!existsSync(absoluteDataDir) || readdirSync(absoluteDataDir).length === 0)
     throw invalid(
-      `${danger} Set dataDir to an absolute path elsewhere; under kontiki run, move --file and --data-dir.`,
+      `${danger} Set dataDir to an absolute path elsewhere; under kontiki run, move --dir or --file, and --data-dir.`,
     );
   warn(
     `${danger} Stop the node, move the directory elsewhere, and set dataDir to its absolute path.`,

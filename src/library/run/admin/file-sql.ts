@@ -15,10 +15,12 @@ const BUSY_MS = 5000;
 
 export async function runOnFile(
   launcher: Launcher,
-  path: string,
+  path: string | undefined,
   sql: string,
   kind: 'read' | 'write',
 ): Promise<SqlRows & { readonly changes: number }> {
+  if (path === undefined)
+    throw new ApiError('BAD_REQUEST', 'The statement needs a database. Name it with --file.');
   const { route } = launcher;
   if (route?.gate === undefined) {
     const { active, waitsFor } = launcher.report;

@@ -30,7 +30,7 @@ export async function serveWrite(
       await requestOf(request, () => undefined as never).body(BODY_BYTES_MAX),
     );
     const command = `sql --write ${JSON.stringify(excerptOf(sql))}`;
-    const write = () => runOnFile(launcher, file.path, sql, 'write');
+    const write = () => runOnFile(launcher, file.database, sql, 'write');
     const { columns, rows, changes } = await logged(node, command, write, false);
     const cols = columns.map(name => ({ name }));
     const values = new Rows(rows.map(row => row.map(sqlValueOf)));

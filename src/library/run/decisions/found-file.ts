@@ -18,6 +18,8 @@ export interface Found {
   readonly leftAt: Position | null;
   /** The last batch that is known to have come from the launcher's own file, or to be in it. */
   readonly reached?: number;
+  /** Whether a folder has a file at the path of the first --file. */
+  readonly hasDatabase?: boolean;
 }
 
 export interface FileFacts {
@@ -48,6 +50,10 @@ export function fileAction({ found, position, isAlone }: FileFacts): FileAction 
   if (kind === 'none' || kind === 'empty') return 'block';
   // After a restore, a copy may have newer writes than the cluster.
   if (kind === 'own' && !isAhead) return cluster === position.cluster ? 'reuse' : 'setAside';
-  const isCurrent = leftAt?.cluster === position.cluster && leftAt.batch >= position.batch;
-  return isAlone && isCurrent ? 'adopt' : 'setAside';
+  return mayAdopt({ found, position, isAlone }) ? 'adopt' : 'setAside';
+}
+
+/** Rule 16: the user has had the latest data of a cluster of one, and may have changed it. */
+export function mayAdopt({ found: { leftAt }, position, isAlone }: FileFacts): boolean {
+  return isAlone && leftAt?.cluster === position.cluster && leftAt.batch >= position.batch;
 }

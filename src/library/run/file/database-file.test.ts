@@ -10,7 +10,14 @@ import { accessOf, giveAccess } from './file-access.ts';
 const zeros = (pageCount: number) => ({
   ...{ batch: 1, generation: 0, pageSize: 512, pageCount },
   chunk: () => new Uint8Array(512 * pageCount),
-  rowsAfter: () => [],
+  blocks: () => new Uint8Array(512 * pageCount),
+  ...{
+    isFolder: false,
+    access: undefined,
+    checkIsCurrent() {},
+    stagedBlocks: () => expect.unreachable(),
+  },
+  ...{ rowsAfter: () => [], entriesAfter: () => [] },
 });
 const temporaryFolder = () => fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki #?'));
 
@@ -59,7 +66,7 @@ test('rule 15: the next launcher learns the last batch of the file', async () =>
   using folder = temporaryFolder();
   const path = join(folder.path, 'data.db');
   const first = new LocalFile(path, () => {});
-  await first.write(zeros(0), 7, undefined);
+  await first.write(zeros(0), 7);
   fs.writeFileSync(path, 'pages');
   for (const batch of [100, 12]) first.reached(batch);
   first.close();
@@ -71,7 +78,7 @@ test('rule 15: the next launcher learns the last batch of the file', async () =>
 test('rules 15 to 17: a written file is its own until the user changes it, and a folder then takes its place', async () => {
   using folder = temporaryFolder();
   const file = new LocalFile(join(folder.path, 'data.db'), () => {});
-  await file.write(zeros(1), 7, undefined);
+  await file.write(zeros(1), 7);
   expect(await file.leave({ cluster: 7, batch: 5 })).toBe(true);
   expect(file.find()).toMatchObject({ kind: 'own', leftAt: { cluster: 7, batch: 5 } });
   fs.appendFileSync(file.path, 'more');
@@ -92,10 +99,10 @@ test('rule 20: a start renames the copy, and a disk without room is reported bef
   const huge = { ...zeros(2), pageCount: 2 ** 44 };
   await file.follow(() => huge);
   expect([file.lacksRoom, fs.existsSync(copy)]).toEqual([expect.stringContaining('lacks'), false]);
-  await expect(file.write(huge, 7, undefined)).rejects.toThrow('the disk lacks');
+  await expect(file.write(huge, 7)).rejects.toThrow('the disk lacks');
   await file.follow(() => zeros(2));
   const { ino } = fs.statSync(copy);
-  await file.write({ ...zeros(2), chunk: () => expect.unreachable() }, 7, undefined);
+  await file.write({ ...zeros(2), blocks: () => expect.unreachable() }, 7);
   expect([file.lacksRoom, fs.statSync(file.path)]).toMatchObject([null, { ino, size: 1024 }]);
   file.close();
 });
@@ -107,5 +114,27 @@ test('a launcher whose folder was replaced decides nothing more about the file',
   fs.cpSync(`${file.folder}.old`, file.folder, { recursive: true });
   expect(() => file.find()).toThrow('was deleted, moved or replaced while in use');
   expect(() => file.block(7)).toThrow('was deleted, moved or replaced while in use');
+  file.close();
+});
+
+test.each([
+  ['nothing else', () => {}, true],
+  ['a WAL', (path: string) => fs.writeFileSync(`${path}-wal`, ''), false],
+  ['a second name', (path: string) => fs.linkSync(path, `${path}.mine`), false],
+])("an earlier epoch's file with %s is overwritten in place: %s", async (_, prepare, isReused) => {
+  using folder = temporaryFolder();
+  const file = new LocalFile(join(folder.path, 'data.db'), () => {});
+  const copy = join(file.folder, 'ready.db');
+  await file.follow(() => zeros(2));
+  fs.writeFileSync(copy, Buffer.alloc(2000, 9));
+  prepare(copy);
+  const earlier = fs.openSync(copy, 'r');
+  await file.follow(() => zeros(2));
+  expect([fs.readFileSync(copy), fs.existsSync(`${copy}-wal`)]).toEqual([
+    Buffer.alloc(1024),
+    false,
+  ]);
+  expect(fs.readFileSync(earlier)[0]).toBe(isReused ? 0 : 9);
+  fs.closeSync(earlier);
   file.close();
 });

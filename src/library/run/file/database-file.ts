@@ -3,17 +3,17 @@
 
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { copyFile, open, rm, writeFile } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { copyFile, open, rm } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { invalid } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { hasCode } from '../../../core/base/files.ts';
 import type { Log } from '../../../core/base/log.ts';
-import { chunksOf } from '../../sqlite/import-export/page-tables.ts';
 import { type NativeDatabase, resultCodeOf, sqlite } from '../../sqlite/native.ts';
 import { Background } from '../../sqlite/storage/background.ts';
 import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
+import { checkRoom } from '../copy/room.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
 import type { DatabaseFile, PathCost, StoredFile, StoredPages } from '../launcher/site.ts';
@@ -21,68 +21,41 @@ import { userOf } from '../process/process-list.ts';
 import type { Part } from '../state/page-writer.ts';
 import { accessOf, giveAccess } from './file-access.ts';
 import { differingParts, headerAt, headerOf } from './file-pages.ts';
+import { LocalData, now, ownFolderOf, targetOf } from './local-data.ts';
 import { notSqliteError } from './not-sqlite.ts';
-import { PathRecord } from './path-record.ts';
-import { ReadyCopy } from './ready-copy.ts';
-import { lackingBytes, noRoomText } from './room.ts';
 import { ALL_ENDS, DATA_ENDS, removeAll, stampOf, statOf } from './sqlite-files.ts';
 import { refuseWrites } from './stale-copy.ts';
 
-const LINKS_MAX = 40;
 const SQLITE_CORRUPT = 11;
-/** Any write by the application changes this time. */
-const WRITTEN_AT = new Date('2001-01-01T00:00:00Z');
 
-export class LocalFile implements DatabaseFile {
-  readonly path: string;
-  readonly folder: string;
-  readonly spillPath: string;
+export class LocalFile extends LocalData implements DatabaseFile {
+  readonly isFolder = false;
+  readonly database = this.path;
   /** The time of modification with which write() has left the file. */
   writtenAtMs: number | null = null;
-  lacksRoom: string | null = null;
-  readonly #record: PathRecord;
-  readonly #copy: ReadyCopy;
-  readonly #log: Log;
   #hashed = { stamp: '', hash: '' };
 
   constructor(given: string, log: Log) {
-    this.#log = log;
-    this.path = targetOf(resolve(given));
-    this.folder = `${this.path}.kontiki`;
-    this.spillPath = join(this.folder, 'unsent');
-    if (statOf(this.path)?.isDirectory() && !fs.existsSync(this.folder))
-      throw invalid(`${this.path} is a folder. --file must be the path of the SQLite file itself.`);
-    this.#record = new PathRecord(this.path, this.folder);
-    this.#copy = new ReadyCopy(join(this.folder, 'ready.db'), log);
-    removeAll(this.#work);
+    const path = targetOf(resolve(given));
+    if (statOf(path)?.isDirectory() && !fs.existsSync(ownFolderOf(path)))
+      throw invalid(
+        `${path} is a folder. Give it to --dir, or give --file the SQLite file itself.`,
+      );
+    super(path, '.db', log);
+    removeAll(this.work);
     // 0.12 kept the file of its previous epoch.
-    removeAll(join(this.folder, 'last.db'));
-  }
-
-  /** Rejects once the launcher's folder has been deleted or replaced. */
-  get lost(): Promise<never> {
-    return this.#record.lost;
-  }
-
-  get isLost(): boolean {
-    try {
-      this.#record.checkPlace();
-      return false;
-    } catch {
-      return true;
-    }
+    for (const name of ['last.db', 'partial.db']) removeAll(join(this.folder, name));
   }
 
   find(): Found {
-    this.#record.checkPlace();
-    const { cluster, isOwn, left } = this.#record.recorded;
-    const recorded = { cluster, leftAt: left ?? null, reached: isOwn ? this.#record.batch : 0 };
-    const found = (kind: Found['kind']): Found => ({ kind, ...recorded });
+    this.record.checkPlace();
+    const { isOwn, left } = this.record.recorded;
+    const found = (kind: Found['kind']): Found => this.found(kind);
     const stats = DATA_ENDS.map(end => statOf(this.path + end));
     const [main] = stats;
     if (main?.isDirectory()) return found(fs.readdirSync(this.path).length ? 'foreign' : 'none');
     if (stats.every(one => one === undefined)) return found('none');
-    const until = this.#record.modifiedMs;
+    const until = this.record.modifiedMs;
     const isUnchanged = stats.every(one => one === undefined || one.ctimeMs <= until);
     // A WAL beside a file that was left shows that a program has opened it.
     const isAsLeft = left?.stamp === stampOf(this.path) && stats[1] === undefined;
@@ -108,11 +81,6 @@ export class LocalFile implements DatabaseFile {
     return [];
   }
 
-  foundFiles(): string[] {
-    const names = fs.existsSync(this.folder) ? fs.readdirSync(this.folder) : [];
-    return names.filter(name => /^found-.*\.db$/.test(name)).map(name => join(this.folder, name));
-  }
-
   move(wanted: 'ready' | 'original' | 'found'): string {
     // The application's own processes have ended, so this is one that an operator has started.
     const user = userOf(this.path);
@@ -136,13 +104,13 @@ export class LocalFile implements DatabaseFile {
       );
     }
     syncDirectory(this.folder);
-    this.#record.write({ cluster: this.#record.recorded.cluster });
+    this.record.write({ cluster: this.record.recorded.cluster });
     if (user !== undefined) this.#lockOut(user, target);
     return target;
   }
 
   block(cluster: number): void {
-    this.#record.write({ cluster });
+    this.record.write({ cluster });
     if (statOf(this.path)?.isDirectory()) return;
     this.#removeEmpty();
     fs.mkdirSync(this.path);
@@ -153,7 +121,7 @@ export class LocalFile implements DatabaseFile {
   }
 
   async *read(source: string, stored: StoredFile): AsyncGenerator<Part, void> {
-    const copy = this.#work;
+    const copy = this.work;
     try {
       await this.#copyWhole(source, copy);
       const file = await open(copy, 'r');
@@ -169,60 +137,33 @@ export class LocalFile implements DatabaseFile {
     }
   }
 
-  async keep(stored: StoredFile): Promise<string> {
-    const target = join(this.folder, `replaced-${now()}.db`);
-    this.#checkRoom(stored.pageSize * stored.pageCount);
-    try {
-      await writeFile(this.#work, chunksOf(stored, stored.chunk), { mode: 0o600, flush: true });
-    } catch (error) {
-      removeAll(this.#work);
-      throw error;
-    }
-    fs.renameSync(this.#work, target);
-    syncDirectory(this.folder);
-    return target;
-  }
-
   async follow(current: () => StoredPages): Promise<void> {
     const stored = current();
-    this.#checkRoomForCopy(stored);
-    const canFollow = stored.generation !== null && stored.pageCount > 0;
-    if (canFollow && this.lacksRoom === null) await this.#copy.catchUp(current);
+    await this.tryToCopy(async () => {
+      this.#prepareCopy(stored);
+      if (stored.generation !== null) await this.copy.catchUp(current);
+    });
   }
 
-  async write(stored: StoredPages, cluster: number, access: FileAccess | undefined): Promise<void> {
+  async write(stored: StoredPages, cluster: number): Promise<void> {
     const isNew = stored.pageCount === 0;
-    if (isNew) this.#copy.remove();
-    else {
-      this.#checkRoomForCopy(stored);
-      if (this.lacksRoom !== null) throw new Error(this.lacksRoom);
-      await this.#copy.catchUp(() => stored);
-    }
+    const noRoom = await this.tryToCopy(async () => {
+      if (isNew) return this.copy.remove();
+      this.#prepareCopy(stored);
+      await this.copy.catchUp(() => stored);
+      stored.checkIsCurrent();
+    });
+    if (noRoom !== null) throw noRoom;
     this.unblock();
     // A file that has appeared since the path was cleared is the user's.
     this.#removeEmpty();
-    this.#record.write({ cluster, isOwn: true });
+    this.record.write({ cluster, isOwn: true });
     this.writtenAtMs = null;
     if (isNew) return;
-    const copy = this.#copy.path;
-    giveAccess(copy, this.path, access);
-    fs.utimesSync(copy, WRITTEN_AT, WRITTEN_AT);
-    fs.renameSync(copy, this.path);
+    this.copy.distrust(null);
+    giveAccess(this.copy.root, this.path, stored.access);
+    fs.renameSync(this.copy.root, this.path);
     this.writtenAtMs = fs.statSync(this.path).mtimeMs;
-  }
-
-  reached(batch: number): void {
-    this.#record.batch = batch;
-  }
-
-  /** Touching this file says that no application writes the database any more. */
-  get recordPath(): string {
-    return this.#record.path;
-  }
-
-  /** Call it regularly while an application may write the file. */
-  stillOwns(): void {
-    this.#record.touch();
   }
 
   async leave(position: Position): Promise<boolean> {
@@ -238,28 +179,34 @@ export class LocalFile implements DatabaseFile {
     }
     syncDirectory(dirname(this.path));
     const left = { ...position, stamp: stampOf(this.path) };
-    this.#record.write({ cluster: position.cluster, left });
+    this.record.write({ cluster: position.cluster, left });
     return true;
   }
 
-  /** Whether the path is another name of this file or of one of its side files. */
-  isAt(path: string): boolean {
-    const other = statOf(path);
+  checkReplacement(source: string): void {
+    const other = statOf(source);
     const own = ALL_ENDS.map(end => statOf(this.path + end));
-    return own.some(one => one !== undefined && one.ino === other?.ino && one.dev === other.dev);
+    // Rule 7 forbids even a look at the application's own file.
+    if (own.some(one => one !== undefined && one.ino === other?.ino && one.dev === other.dev))
+      throw new Error(`${source} is the application's own file`);
+    checkReplacement(source);
   }
 
-  close(): void {
-    this.#record.close();
-  }
-
-  get #work(): string {
-    return join(this.folder, 'partial.db');
+  /**
+   * The copy may be the file of an earlier epoch. A WAL that is left shows a process that may still have it open, whose
+   * checkpoint would later damage the new database.
+   */
+  #prepareCopy({ pageSize, pageCount }: StoredPages): void {
+    const { root } = this.copy;
+    if (DATA_ENDS.slice(1).some(end => statOf(root + end) !== undefined)) removeAll(root);
+    fs.rmSync(`${root}-shm`, { force: true });
+    checkRoom(root, pageSize * pageCount - (statOf(root)?.size ?? 0));
+    this.copy.distrust();
   }
 
   #lockOut(pid: number, moved: string): void {
     void refuseWrites(moved);
-    this.#log(
+    this.log(
       'error',
       `process ${pid} still has the earlier ${this.path} open, which is now ${moved}. Its last writes may be only there, and later ones fail with "database is locked". Stop it. A worker that keeps running belongs in the command of kontiki run`,
     );
@@ -275,7 +222,7 @@ export class LocalFile implements DatabaseFile {
   async #copyWhole(source: string, copy: string): Promise<void> {
     checkSource(source);
     const ends = DATA_ENDS.filter(end => fs.existsSync(source + end));
-    this.#checkRoom(ends.reduce((sum, end) => sum + fs.statSync(source + end).size, 0));
+    await this.makeRoom(ends.reduce((sum, end) => sum + fs.statSync(source + end).size, 0));
     const before = stampOf(source);
     for (const end of ends) {
       await copyFile(source + end, copy + end, fs.constants.COPYFILE_FICLONE);
@@ -297,23 +244,9 @@ export class LocalFile implements DatabaseFile {
       await background.close();
     }
   }
-
-  /** The copy can be made again, so it gives way. */
-  #checkRoom(bytes: number): void {
-    if (lackingBytes(this.folder, bytes) > 0) this.#copy.remove();
-    const lacking = lackingBytes(this.folder, bytes);
-    if (lacking > 0) throw new Error(noRoomText(lacking, this.path));
-  }
-
-  /** The node needs the room more than a copy that can't be completed. */
-  #checkRoomForCopy(stored: StoredPages): void {
-    const lacking = this.#copy.lackingBytes(stored);
-    this.lacksRoom = lacking === 0 ? null : noRoomText(lacking, this.path);
-    if (lacking > 0) this.#copy.remove();
-  }
 }
 
-/** Throws unless the file can replace the database. It is cheap, so a caller can ask before it stops the application. */
+/** Throws unless the file can replace the database. */
 export function checkReplacement(source: string): void {
   if (checkSource(source) === 0) throw new Error(`${source} is empty`);
   if (!hasTables(source))
@@ -349,20 +282,4 @@ function checkSource(source: string): number {
       `process ${pid} has ${source} open, and its later writes would be lost. Stop it first`,
     );
   return stat.size;
-}
-
-/** SQLite keeps its WAL beside the target of a link. That target need not exist yet. */
-export function targetOf(path: string): string {
-  let target = path;
-  for (let i = 0; i < LINKS_MAX; i++) {
-    if (!fs.lstatSync(target, { throwIfNoEntry: false })?.isSymbolicLink()) break;
-    target = resolve(fs.realpathSync(dirname(target)), fs.readlinkSync(target));
-  }
-  const folder = dirname(target);
-  const real = fs.existsSync(folder) ? fs.realpathSync(folder) : targetOf(folder);
-  return join(real, basename(target));
-}
-
-function now(): string {
-  return new Date().toISOString().replace(/[-:]/g, '');
 }

@@ -3,6 +3,7 @@
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
+import { chown as tryChown } from '../../sqlite/import-export/folder-entries.ts';
 import type { FileAccess } from '../decisions/roster.ts';
 
 const STICKY = 0o1000;
@@ -34,7 +35,7 @@ function shareWithWriters(path: string, folder: string): void {
 
 /** Returns whether the file has the group. Only root can give a file away, and some file systems have no owners. */
 function chown(path: string, uid: number, gid: number): boolean {
-  return works(() => fs.chownSync(path, uid, gid)) || works(() => fs.chownSync(path, -1, gid));
+  return tryChown(path, uid, gid) || tryChown(path, -1, gid);
 }
 
 function works(change: () => void): boolean {

@@ -1,4 +1,4 @@
-// Warns once of each file of the application that the launcher does not replicate.
+// Warns once of each file of the application that a launcher without --dir does not replicate.
 
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -6,6 +6,7 @@ import type { Log } from '../../../core/base/log.ts';
 import { isInside } from '../../../core/base/system-path.ts';
 import { openedBy } from '../process/process-list.ts';
 import { headerAt } from './file-pages.ts';
+import { ALL_ENDS, statOf } from './sqlite-files.ts';
 
 const NAMES_MAX = 10;
 const WARNED_MAX = 1000;
@@ -25,17 +26,17 @@ export class OtherState {
 
   /** @param pids The application's processes. */
   check(pids: readonly number[]): void {
-    for (const path of this.#unwarned(databasesOf(pids, this.#path)))
+    for (const path of this.#unwarned(databasesOf(pids, [this.#path])))
       this.#log(
         'warn',
-        `the application has opened the SQLite file ${path}, which is not replicated. Only ${this.#path} survives a failover`,
+        `the application has opened the SQLite file ${path}, which is not replicated. Only ${this.#path} survives a failover, unless you use --dir`,
       );
     const beside = this.#unwarned(this.#neighbours());
     if (beside.length === 0) return;
     const more = beside.length > NAMES_MAX ? ` and ${beside.length - NAMES_MAX} more` : '';
     this.#log(
       'warn',
-      `these are beside the database, but are not replicated: ${beside.slice(0, NAMES_MAX).join(', ')}${more}. If the application changes them, keep them in a bucket or on a shared volume, and set its keys by variables`,
+      `these are beside the database, but are not replicated: ${beside.slice(0, NAMES_MAX).join(', ')}${more}. If the application changes them, use --dir`,
     );
   }
 
@@ -59,14 +60,17 @@ export class OtherState {
   }
 }
 
-/** The SQLite files that these processes have open, except the one at `own`. */
-export function databasesOf(pids: readonly number[], own: string): string[] {
-  const statOf = (path: string) => fs.statSync(path, { throwIfNoEntry: false });
+/** The SQLite files that these processes have open, except those at `own`. */
+export function databasesOf(
+  pids: readonly number[],
+  own: readonly string[],
+  matters: (path: string) => boolean = () => true,
+): string[] {
   // Rule 7: opening one of these under any name would drop the launcher's locks.
-  const inodes = ['', '-wal', '-shm'].map(end => statOf(own + end)?.ino);
+  const inodes = own.flatMap(path => ALL_ENDS.map(end => statOf(path + end)?.ino));
   return openedBy(pids).filter(path => {
     try {
-      const stat = path.startsWith('/') ? statOf(path) : undefined;
+      const stat = path.startsWith('/') && matters(path) ? statOf(path) : undefined;
       return stat?.isFile() === true && !inodes.includes(stat.ino) && headerAt(path) !== null;
     } catch {
       return false;

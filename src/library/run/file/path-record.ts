@@ -1,4 +1,4 @@
-// The folder beside the database, in which a launcher records whose the file at its path is. A lock in it keeps a second
+// The folder beside the data, in which a launcher records whose the file or folder at its path is. A lock in it keeps a second
 // launcher away. The record is a stored format.
 
 import * as fs from 'node:fs';
@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { FilePlace } from '../../../core/base/system-file-place.ts';
+import type { FolderEntry } from '../../sqlite/import-export/folder-entries.ts';
 import { type NativeDatabase, sqlite } from '../../sqlite/native.ts';
 import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import type { Position } from '../decisions/found-file.ts';
@@ -14,12 +15,17 @@ import { isBusy } from './busy.ts';
 export interface Recorded {
   /** As in Found. */
   readonly cluster: number;
+  /** Without it, the rest of the record is about a single file. */
+  readonly isFolder?: true;
+  /** The folders that were there before the application's first start. */
+  readonly folders?: readonly FolderEntry[];
   /** An epoch has had the path, until the record's time of modification. */
   readonly isOwn?: true;
   /** A cluster of one has left the file, which then had this stamp. */
   readonly left?: Position & { readonly stamp: string };
 }
 
+const RECORD = 'record.json';
 const FORMAT = 1;
 /** The application may outlive the last heartbeat by this much, so each heartbeat dates the record ahead. */
 const AHEAD_MS = 5000;
@@ -44,7 +50,7 @@ export class PathRecord {
   /** Rule 15: throws PathInUse if another launcher uses the path. */
   constructor(file: string, folder: string) {
     this.#folder = folder;
-    this.path = join(folder, 'record.json');
+    this.path = join(folder, RECORD);
     let lock: NativeDatabase | undefined;
     try {
       fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -58,11 +64,11 @@ export class PathRecord {
       lock?.close();
       if (isBusy(error)) throw new PathInUse(`another launcher uses ${file}`);
       throw invalid(
-        `the launcher can't use the folder ${folder} (${messageOf(error)}). Keep the database in a writable folder, such as a volume.`,
+        `the launcher can't use the folder ${folder} (${messageOf(error)}). Keep the data in a writable folder, such as a volume.`,
       );
     }
     this.#lock = lock;
-    this.#recorded = this.#read();
+    this.#recorded = recordedIn(folder);
     this.lost.catch(() => {});
     this.#timer = setInterval(() => {
       Promise.try(() => this.checkPlace()).catch(this.#lost.reject);
@@ -126,13 +132,18 @@ export class PathRecord {
     fs.closeSync(this.#batchFile);
     this.#lock.close();
   }
+}
 
-  /** Without a record that it can read, the launcher takes any file for the user's. */
-  #read(): Recorded {
-    try {
-      const { format, ...recorded } = JSON.parse(fs.readFileSync(this.path, 'utf8'));
-      if (format === FORMAT) return recorded;
-    } catch {}
-    return { cluster: 0 };
-  }
+/** Whether a launcher with --file alone has used this folder. */
+export function isFolderOfFile(folder: string): boolean {
+  return fs.existsSync(join(folder, 'lock')) && !recordedIn(folder).isFolder;
+}
+
+/** Without a record that it can read, the launcher takes any file for the user's. */
+function recordedIn(folder: string): Recorded {
+  try {
+    const { format, ...recorded } = JSON.parse(fs.readFileSync(join(folder, RECORD), 'utf8'));
+    if (format === FORMAT) return recorded;
+  } catch {}
+  return { cluster: 0 };
 }

@@ -5,8 +5,8 @@ import { type Clock, every, waitAtMost, wallOf } from '../../../core/base/clock.
 import { messageOf } from '../../../core/base/errors.ts';
 import type { StartProgress } from '../../../core/base/launcher-status.ts';
 import type { Log } from '../../../core/base/log.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
-import type { Pointer } from '../../sqlite/import-export/page-tables.ts';
 import {
   type FileAccess,
   HISTORY_FORMAT,
@@ -21,13 +21,16 @@ import { Gate } from './gate.ts';
 import { OpenRequests } from './open-requests.ts';
 import type { LocalRoute } from './route.ts';
 import { withRelease } from './serving-log.ts';
-import type { Application, DatabaseFile, Exit, Site, StoredPages, Unready } from './site.ts';
+import type { Application, DatabaseFile, Exit, Site, Unready } from './site.ts';
+import { storedFile } from './stored-file.ts';
 
 export const ELECTION = 'application';
 
 export interface LauncherSettings {
   readonly release: string;
   readonly hasBackups: boolean;
+  /** Rule 29. */
+  readonly filesFrom?: { readonly id: NodeId; readonly name: string } | undefined;
   /** The address at which the other launchers reach this one's proxy. */
   readonly host: string;
   readonly port: number;
@@ -63,6 +66,7 @@ export interface Outcome {
 
 const FILE_ACCESS_FORMAT = 13;
 const POLL_MS = 50;
+const LAST_PASS_MS = 100;
 /** A start that is not ready is logged after this time. The pause then grows, unless the ready path answers otherwise. */
 const PROGRESS = { firstMs: 10_000, growth: 6 };
 /** The probes count against an application's rate limit, which is often 100 requests in 15 minutes. */
@@ -177,7 +181,7 @@ export class Epoch {
     const writer = await PageWriter.claim(state, { cluster: node.cluster, epoch }, signal);
     await this.#parts.prepare(writer);
     const stored = storedFile(state, writer.pointer, signal);
-    await site.file.write(stored, node.cluster, state.roster.access);
+    await site.file.write(stored, node.cluster);
     writer.onBatch = batch => site.file.reached(batch);
     writer.onBatch(writer.pointer.batch);
     signal.throwIfAborted();
@@ -313,10 +317,16 @@ export class Epoch {
     await within(Promise.all([requests.finished(), this.#recordAccess().catch(() => {})]));
     requests.cut('endless');
     await this.#unlessEnded(this.#application!.stop(stepMs));
-    await within(Promise.all([gate.pass(), requests.finished()]));
-    const rest = gate.pass();
-    if (rest === null) return;
-    rest.catch(() => {});
+    let isReplicated = false;
+    const last = Promise.all([gate.passLast(), requests.finished()]);
+    const again = async (): Promise<void> => {
+      await gate.pass();
+      isReplicated = true;
+    };
+    await within(last);
+    // An operator's command may have written meanwhile.
+    await this.#unlessEnded(waitAtMost(clock, LAST_PASS_MS, again()));
+    if (isReplicated) return;
     log(
       'warn',
       'the last writes of the application were not replicated in time. No client has seen them',
@@ -365,24 +375,6 @@ export class Epoch {
       });
     if (route !== before) this.#parts.routeChanged();
   }
-}
-
-export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSignal): StoredPages {
-  const { batch, pageSize, pageCount } = pointer;
-  return {
-    ...{ batch, pageSize, pageCount },
-    // 0.12 leaves the batch of a row that it overwrites. A state with `access` is from after its last write.
-    generation: state.roster.access === undefined ? null : state.outages,
-    chunk(first) {
-      signal?.throwIfAborted();
-      if (state.pointer.batch !== batch) throw new Error('another node has changed the file');
-      return state.chunk(batch, { id: 0, pageSize, pageCount }, first);
-    },
-    rowsAfter(key) {
-      signal?.throwIfAborted();
-      return state.rowsAfter(batch, key);
-    },
-  };
 }
 
 export function accessToRecord(node: RunNode, file: DatabaseFile): FileAccess | undefined {

@@ -1,27 +1,31 @@
-// Carries out the decisions about the user's file: it clears the path, offers a file to a new cluster, and replicates a
-// file that the cluster takes.
+// Carries out the decisions about the user's file or folder: it clears the path, offers data to a new cluster, and
+// replicates the data that the cluster takes.
 
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
-import { type FileAction, fileAction } from '../decisions/found-file.ts';
+import { FORMATS, type Pointer } from '../../sqlite/import-export/page-tables.ts';
+import { type Fit, fitOf, misfitText } from '../decisions/data-kind.ts';
+import { type FileAction, type FileFacts, fileAction, mayAdopt } from '../decisions/found-file.ts';
 import { type Offer, offered, replacing, seeded, withAccess } from '../decisions/roster.ts';
 import { firstData } from '../decisions/succession.ts';
 import type { PageWriter } from '../state/page-writer.ts';
 import type { RunNode, RunState } from '../state/run-state.ts';
-import { accessToRecord, storedFile } from './epoch.ts';
-import type { DatabaseFile } from './site.ts';
+import { accessToRecord, type LauncherSettings } from './epoch.ts';
+import type { DatabaseFile, StoredPages } from './site.ts';
+import { storedFile } from './stored-file.ts';
 
 interface KeeperParts {
   readonly node: RunNode;
   readonly state: RunState;
   readonly file: DatabaseFile;
+  readonly settings: Pick<LauncherSettings, 'filesFrom'>;
   readonly log: Log;
 }
 
-/** An operator's request to replace the database. */
+/** An operator's request to replace the data. */
 interface Replacement {
   readonly source: string;
-  /** @param kept The path of a file with the previous database, if there was one. */
+  /** @param kept The path of a copy of the previous data, if there was any. */
   resolve(kept: string | null): void;
   reject(error: unknown): void;
 }
@@ -32,20 +36,41 @@ export class MayHaveCommitted extends Error {}
 export class FileKeeper {
   replacement: Replacement | null = null;
   readonly #parts: KeeperParts;
+  /** Whether it has asked for the election in order to give its folder. */
+  #hasAsked = false;
+  /** Each attempt stops the application that works, so it asks only once. */
+  #hasTriedToGive = false;
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
   }
 
+  get isGiving(): boolean {
+    return this.#fitOf(this.#parts.state.pointer) === 'gives';
+  }
+
+  /** Rule 29: why this launcher can't run the application, or null. */
+  misfitOf(pointer: Pointer): string | null {
+    return misfitText(this.#fitOf(pointer), this.#parts.settings.filesFrom?.name ?? '');
+  }
+
+  /** Throws if no wait would let this launcher run the application. */
+  checkSettings(pointer: Pointer): void {
+    if (this.#fitOf(pointer).startsWith('needs')) throw new Error(this.misfitOf(pointer)!);
+  }
+
   /** Call it regularly while no application runs on this node. */
   async check(signal: AbortSignal): Promise<void> {
     const { node, state, file } = this.#parts;
+    const asks = this.isGiving && !this.#hasTriedToGive;
+    if (asks !== this.#hasAsked) await state.change(replacing(node.id, asks), signal);
+    this.#hasAsked = asks;
+    // The operator may still choose this node's files.
+    if (this.#isOtherKind) return;
     const action = await this.#clear();
     // A file that waits for its adoption becomes the copy itself.
     if (state.pointer.batch > 0)
-      return action === 'block'
-        ? file.follow(() => storedFile(state, state.pointer, signal))
-        : undefined;
+      return action === 'block' ? file.follow(() => this.#current(signal)) : undefined;
     const offer: Offer =
       action === 'offer'
         ? { kind: 'file', hash: await file.hash() }
@@ -57,6 +82,9 @@ export class FileKeeper {
   /** The winner of the election calls it before it writes the file. */
   async prepare(writer: PageWriter): Promise<void> {
     const { node, state, file, log } = this.#parts;
+    const misfit = this.misfitOf(writer.pointer);
+    if (misfit !== null) throw new Error(misfit);
+    if (this.isGiving) return this.#give(writer);
     const action = await this.#clear();
     if (writer.pointer.batch === 0) {
       // The offers may have changed since this node campaigned.
@@ -72,14 +100,17 @@ export class FileKeeper {
         log('info', `the cluster begins with ${file.path}`);
         const change = withAccess(accessToRecord(node, file), seeded(first.hash));
         await writer.write(this.#read(file.path, writer), change);
-        log('info', `the file is replicated, and the original is now ${file.move('original')}`);
+        log(
+          'info',
+          `the data is replicated, and the original is now ${await file.move('original')}`,
+        );
       }
     } else if (action === 'adopt') {
       const kept = await this.#replaceWith(file.path, writer);
-      file.move('ready');
+      await file.move('ready');
       log(
         'info',
-        `${file.path} is newer than the node's copy, and is adopted. The previous database is in ${kept}`,
+        `${file.path} is newer than the node's copy, and is adopted. The previous data is in ${kept}`,
       );
     }
     await this.#replace(writer);
@@ -90,24 +121,25 @@ export class FileKeeper {
     const { node, state, file, log } = this.#parts;
     const { pointer } = state;
     const position = { cluster: node.cluster, batch: pointer.batch };
+    if (this.#isOtherKind) return file.unblock();
     if (node.members.list().length > 1 || pointer.batch === 0) {
       await this.#clear();
       if (pointer.batch > 0)
         log(
           'info',
-          `the database is in the cluster, and not at ${file.path}. For a plain file, see "Move data in and out" in docs/guide/existing-app.md`,
+          `the data is in the cluster, and not at ${file.path}. For a plain copy, see "Move data in and out" in docs/guide/existing-app.md`,
         );
       return file.unblock();
     }
     if (!(isComplete && (await file.leave(position)))) {
       if ((await this.#clear()) === 'adopt') return;
-      await file.write(storedFile(state, pointer), node.cluster, state.roster.access);
+      await file.write(storedFile(state, pointer), node.cluster);
       await file.leave(position);
     }
-    log('info', `${file.path} is a complete SQLite file again`);
+    log('info', `${file.path} is a complete ${file.isFolder ? 'folder' : 'SQLite file'} again`);
   }
 
-  /** For a stop that can't wait for leave(). Rule 17: only the folder goes, and a file stays as it is. */
+  /** For a stop that can't wait for leave(). Rule 17: only the placeholder goes, and data stays as it is. */
   abandon(): void {
     try {
       this.#parts.file.unblock();
@@ -116,36 +148,83 @@ export class FileKeeper {
     }
   }
 
+  /** Whether the cluster has a single file and this launcher a folder, or the reverse. */
+  get #isOtherKind(): boolean {
+    const { state, file } = this.#parts;
+    const { batch, format } = state.pointer;
+    return batch > 0 && (format === FORMATS.folder) !== file.isFolder;
+  }
+
+  #fitOf({ batch, format }: Pointer): Fit {
+    const { node, file, settings } = this.#parts;
+    return fitOf({
+      ...{ self: node.id, clusterFormat: node.clusterFormat },
+      stored: batch === 0 ? 'none' : format === FORMATS.folder ? 'folder' : 'file',
+      ...{ hasDir: file.isFolder, hasFile: file.database !== undefined },
+      filesFrom:
+        file.isFolder && node.members.list().length === 1 ? node.id : settings.filesFrom?.id,
+    });
+  }
+
+  #current(signal: AbortSignal): StoredPages {
+    const { state, file } = this.#parts;
+    const stored = storedFile(state, state.pointer, signal);
+    if (stored.isFolder !== file.isFolder) throw new Error(this.misfitOf(state.pointer)!);
+    return stored;
+  }
+
+  async #facts(): Promise<FileFacts> {
+    const { node, state, file } = this.#parts;
+    const found = await file.find();
+    const position = { cluster: node.cluster, batch: state.pointer.batch };
+    return { found, position, isAlone: node.members.list().length === 1 };
+  }
+
+  /** Rule 29: the cluster gains this node's folder, and keeps its own database. */
+  async #give(writer: PageWriter): Promise<void> {
+    const { node, state, file, log } = this.#parts;
+    this.#hasTriedToGive = true;
+    const facts = await this.#facts();
+    log('info', `the cluster gains the files in ${file.path}`);
+    if (facts.found.hasDatabase && mayAdopt(facts)) {
+      const kept = await this.#replaceWith(file.path, writer);
+      await file.move('ready');
+      return log('info', `the folder is replicated. The previous database is in ${kept}`);
+    }
+    const batch = file.readBeside!(storedFile(state, writer.pointer));
+    await writer.write(batch, replacing(node.id, false));
+    log('info', `the folder is replicated, and the original is now ${await file.move('original')}`);
+  }
+
   /** Moves away a file that must not stay. Returns `block` if the path is now free. */
   async #clear(): Promise<FileAction> {
-    const { node, state, file, log } = this.#parts;
-    const position = { cluster: node.cluster, batch: state.pointer.batch };
-    const isAlone = node.members.list().length === 1;
-    const action = fileAction({ found: file.find(), position, isAlone });
+    const { state, file, log } = this.#parts;
+    const facts = await this.#facts();
+    const [action, { position }] = [fileAction(facts), facts];
     if (action === 'offer' || action === 'adopt' || action === 'report') return action;
-    if (action === 'reuse') file.move('ready');
+    if (action === 'reuse') await file.move('ready');
     else if (action === 'setAside' && (await file.hash()) === state.roster.seed)
-      file.move('original');
+      await file.move('original');
     else if (action === 'setAside')
       log(
         'warn',
-        `${file.path} is not the cluster's database, so it was moved to ${file.move('found')}`,
+        `${file.path} is not the cluster's data, so it was moved to ${await file.move('found')}`,
       );
-    file.block(position.batch === 0 ? 0 : position.cluster);
+    await file.block(position.batch === 0 ? 0 : position.cluster);
     return 'block';
   }
 
-  /** A failure leaves the database as it was, so the start goes on. */
+  /** A failure leaves the data as it was, so the start goes on. */
   async #replace(writer: PageWriter): Promise<void> {
     const { replacement } = this;
     if (replacement === null) return;
     this.replacement = null;
     try {
       replacement.resolve(await this.#replaceWith(replacement.source, writer));
-      this.#parts.log('warn', `the database was replaced with ${replacement.source}`);
+      this.#parts.log('warn', `the data was replaced with ${replacement.source}`);
     } catch (error) {
       replacement.reject(writer.isInDoubt ? new MayHaveCommitted(messageOf(error)) : error);
-      this.#parts.log('error', `the replacement of the database has failed: ${messageOf(error)}`);
+      this.#parts.log('error', `the replacement of the data has failed: ${messageOf(error)}`);
       if (writer.isInDoubt) throw error;
       await writer.discard();
     }
@@ -154,7 +233,7 @@ export class FileKeeper {
   async #replaceWith(source: string, writer: PageWriter): Promise<string | null> {
     const { node, state, file } = this.#parts;
     const stored = storedFile(state, writer.pointer);
-    const kept = stored.pageCount === 0 ? null : await file.keep(stored);
+    const kept = stored.batch === 0 ? null : await file.keep(stored);
     // A replacement leaves the mode as it was.
     const access = source === file.path ? accessToRecord(node, file) : undefined;
     await writer.write(this.#read(source, writer), withAccess(access, replacing(node.id, false)));

@@ -68,6 +68,18 @@ export class Gate {
 
   /** Returns null if what the application has sent so far may pass now, and otherwise a promise. Both can fail. */
   pass(ticket: Ticket = CONFIRMED): Promise<void> | null {
+    const settled = this.#parts.changes.settle?.();
+    if (settled === undefined) return this.#passSettled(ticket);
+    return settled.then(() => this.#passSettled(ticket) ?? undefined);
+  }
+
+  /** Rule 30: as pass(), once the application has ended. */
+  passLast(): Promise<void> | null {
+    this.#parts.changes.rescan?.();
+    return this.pass();
+  }
+
+  #passSettled(ticket: Ticket): Promise<void> | null {
     const { changes, ended } = this.#parts;
     let batch = this.#batches.taken;
     try {

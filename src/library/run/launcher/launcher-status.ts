@@ -43,16 +43,17 @@ function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: Databa
   const { roster, members, hasData, queue } = facts;
   if (members.length === 0) return 'This node has not joined its cluster yet.';
   if (queue[0] !== undefined) return `It is starting or stopping on ${nameOf(queue[0])}.`;
+  if (facts.misfit) return `This node can't start it: ${facts.misfit}`;
   const awaited = awaitedMembers(facts);
   if (awaited.length > 0) return waitForRelease(roster, awaited, nameOf);
   const first = hasData ? null : firstData(roster, members);
   if (first === null || !('nodes' in first)) return 'The nodes wait before their next attempt.';
   const names = first.nodes.map(nameOf).join(', ');
   if (first.kind === 'unheard')
-    return `A new cluster must hear from every member whether it has a file. Start ${names}, or read the log there.`;
+    return `A new cluster must hear from every member whether it has data. Start ${names}, or read the log there.`;
   if (first.kind === 'different')
     return `The cluster is new, and ${names} have different files at ${path}. Move all but the right one away.`;
-  return `The cluster has no data, but the folder ${folder} of ${names} is from a cluster that had some. Give the nodes their data directories or their backups (--backup). To begin again, move that folder away on each of them, leave at most one file at ${path}, and restart them.`;
+  return `The cluster has no data, but the folder ${folder} of ${names} is from a cluster that had some. Give the nodes their data directories or their backups (--backup). To begin again, move that folder away on each of them, leave data at ${path} on at most one, and restart them.`;
 }
 
 function waitForRelease({ release, launchers }: Roster, ids: NodeId[], nameOf: NameOf): string {
@@ -90,6 +91,10 @@ export function problemsOf(
       'DISK_NEARLY_FULL',
       file.lacksRoom && `The application can't start on this node: ${file.lacksRoom}.`,
       'degraded',
+    ),
+    ...localProblem(
+      'ROLLOUT_UNFINISHED',
+      facts.misfit && `The application can't start on this node: ${facts.misfit}`,
     ),
     ...localProblem('FILE_SET_ASIDE', found.length > 0 && `${found.join(', ')}.`),
   ];

@@ -16,6 +16,7 @@ import {
   failed,
   HISTORY_FORMAT,
   type Roster,
+  type RosterChange,
   registered,
   replacing,
   withHistory,
@@ -87,6 +88,7 @@ export class Launcher implements Router {
   #state: State = { kind: 'registering' };
   #roster: Roster = EMPTY_ROSTER;
   #hasData = false;
+  #misfit: string | null = null;
   #heldAt: number;
   /** The file at the path has exactly the pages of the cluster. */
   #isComplete = false;
@@ -101,7 +103,7 @@ export class Launcher implements Router {
     const { node, site } = given;
     const { clock, log } = node.inspector;
     const state = new RunState(node);
-    this.#keeper = new FileKeeper({ node, state, file: site.file, log });
+    this.#keeper = new FileKeeper({ node, state, file: site.file, log, settings: given.settings });
     this.#checks = new FileChecks(this.#keeper, { clock, log });
     this.#parts = {
       ...{ ...given, state, clock, log },
@@ -179,12 +181,14 @@ export class Launcher implements Router {
     return this.#parts.node.members.list().length === 1 ? ELECTION : null;
   }
 
-  /** Stops the application, and commits the file at `source` as one batch. Resolves to the path of the previous database. */
+  /** Stops the application, and commits the data at `source` as one batch. Resolves to the path of the previous data. */
   async replace(source: string): Promise<string | null> {
     const { node, state } = this.#parts;
     const keeper = this.#keeper;
     const { signal } = this.#stopping;
     if (keeper.replacement !== null) throw new Error('another replacement is waiting');
+    if (this.#misfit !== null || keeper.isGiving)
+      throw new Error(this.#misfit?.slice(0, -1) ?? 'the cluster has not gained its folder yet');
     if (!this.#isRegistered || !mayRun(this.#facts()))
       throw new Error('the cluster has not started yet. `kontiki status` says what it waits for');
     if (awaitedMembers(this.#facts()).length > 0)
@@ -196,8 +200,7 @@ export class Launcher implements Router {
     });
     this.#retryAt = 0;
     const asked = state.change(replacing(node.id, true), signal).then(() => {
-      if (this.#state.kind === 'running')
-        this.#state.epoch.stop('an operator replaces the database');
+      if (this.#state.kind === 'running') this.#state.epoch.stop('an operator replaces the data');
     });
     try {
       return (await Promise.all([done, asked]))[0];
@@ -264,7 +267,8 @@ export class Launcher implements Router {
     try {
       await node.ready;
       const members = () => node.members.list().map(({ id }) => id);
-      await state.open(roster => registered(node.id, settings, members())(roster), signal);
+      const register: RosterChange = roster => registered(node.id, settings, members())(roster);
+      await state.open(register, signal, pointer => this.#keeper.checkSettings(pointer));
       this.#isOnTrial = hasNewRelease(state.roster, node.id);
       this.#chores.begin();
       this.#state = { kind: 'standby' };
@@ -302,7 +306,9 @@ export class Launcher implements Router {
       this.#forwarding = isOther
         ? { ...serving, ...this.#ports.portOf(serving.node, serving) }
         : null;
-      this.#hasData ||= state.pointer.batch > 0;
+      const { pointer } = state;
+      this.#hasData ||= pointer.batch > 0;
+      this.#misfit = this.#keeper.misfitOf(pointer);
       this.reporter.read();
       return true;
     } catch {
@@ -318,6 +324,7 @@ export class Launcher implements Router {
       roster: this.#roster,
       members: this.#isRegistered ? node.members.list().map(({ id }) => id) : [],
       hasData: this.#hasData,
+      misfit: this.#misfit,
       queue: this.#queue.map(({ node }) => node),
       vacantMs: clock.now() - this.#heldAt,
     };

@@ -1,8 +1,14 @@
-// The launcher's access to its machine: the application's processes and its file. application.ts and the folder `file`
-// implement these interfaces, and the tests in virtual time have a model of them.
+// The launcher's access to its machine: the application's processes and its data. application.ts and the folders `file` and
+// `folder` implement these interfaces, and the tests in virtual time have a model of them.
 
 import type { PathCost } from '../../../core/base/launcher-status.ts';
-import type { FileSize, PageRow, RowKey } from '../../sqlite/import-export/page-tables.ts';
+import type {
+  Blocks,
+  EntryRow,
+  FileSize,
+  PageRow,
+  RowKey,
+} from '../../sqlite/import-export/page-tables.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
 import type { Batch } from '../state/page-writer.ts';
@@ -16,12 +22,23 @@ export interface StoredFile extends FileSize {
   chunk(first: number): Uint8Array;
 }
 
+/** The cluster's data as of one batch. A row that a later batch overwrites is missing from its reads. */
 export interface StoredPages extends StoredFile {
   readonly batch: number;
+  /** Otherwise it is a single file, which chunk() reads. */
+  readonly isFolder: boolean;
+  /** That of a single file. */
+  readonly access: FileAccess | undefined;
   /** While it stays the same, rowsAfter() has every change. Null while launchers of 0.12 may write. */
   readonly generation: number | null;
-  /** Returns at most one chunk of the rows that follow the key, in its order. */
+  /** Throws if there is a later batch. */
+  checkIsCurrent(): void;
+  /** These are readChunk(), readRows() and readEntries(). */
+  blocks(file: Blocks, first: number): Uint8Array;
   rowsAfter(key: RowKey): PageRow[];
+  entriesAfter(key: RowKey): EntryRow[];
+  /** Like blocks(), with all later rows. An epoch compares its files with these. */
+  stagedBlocks(file: Blocks, first: number): Uint8Array;
 }
 
 export interface Site {
@@ -30,13 +47,16 @@ export interface Site {
   start(): Promise<Application>;
 }
 
-/** Its calls come one at a time, and except for access(), costliestPaths() and reached() never while an application runs. */
+/** A single file, or a folder. Its calls come one at a time, and except for access(), costliestPaths() and reached() never while an application runs. */
 export interface DatabaseFile {
   readonly path: string;
   /** The folder with the launcher's records and the files that it has moved. */
   readonly folder: string;
-  find(): Found;
-  /** Undefined if no file is at the path. */
+  readonly isFolder: boolean;
+  /** The first --file. */
+  readonly database: string | undefined;
+  find(): Found | Promise<Found>;
+  /** Undefined if no single file is at the path. */
   access(): FileAccess | undefined;
   /** Identifies the contents of the file that was found. */
   hash(): Promise<string>;
@@ -45,20 +65,22 @@ export interface DatabaseFile {
   /** At most five files, other than databases, that were in the most batches of the last minute or so, the most first. Empty on a standby. */
   costliestPaths(): PathCost[];
   /** Moves the file into the launcher's folder, and returns its new path. `ready` makes it the start of the next copy, unless it is still in use. */
-  move(as: 'ready' | 'original' | 'found'): string;
-  /** Rule 17: puts a folder at the path. `cluster` is 0 while the cluster has no data. */
-  block(cluster: number): void;
+  move(as: 'ready' | 'original' | 'found'): string | Promise<string>;
+  /** Rules 17 and 28: puts a placeholder at the path. `cluster` is 0 while the cluster has no data. */
+  block(cluster: number): void | Promise<void>;
   unblock(): void;
   /** Returns the changes from `stored` to the file at `source`, which stays as it is. */
-  read(source: string, stored: StoredFile): Batch;
+  read(source: string, stored: StoredPages): Batch;
+  /** Rule 29: like read(), for the folder at the path with the cluster's single file as its database. */
+  readBeside?(stored: StoredPages): Batch;
   /** Writes a copy of `stored` into the launcher's folder, and returns its path. */
-  keep(stored: StoredFile): Promise<string>;
+  keep(stored: StoredPages): Promise<string>;
   /** Rule 20: updates the copy that write() will need. */
   follow(current: () => StoredPages): Promise<void>;
   /** Why write() would fail for lack of room, as of the last follow(); otherwise null. */
   readonly lacksRoom: string | null;
   /** Makes the path the launcher's own, and writes `stored` there unless it is empty. */
-  write(stored: StoredPages, cluster: number, access: FileAccess | undefined): Promise<void>;
+  write(stored: StoredPages, cluster: number): Promise<void>;
   /** Records that the launcher's own file has this batch. Never throws. */
   reached(batch: number): void;
   /** Rule 16: hands the launcher's own file over to the user. Returns false if it is not complete. */
@@ -98,7 +120,7 @@ export interface Application {
   /** Whether it has read more of one of these requests' bodies since the previous call. */
   hasReadMore(requests: Iterable<OpenRequest>): boolean;
   /** Rules 4 and 5: begins to follow the file. Rejects with the reason if that would not be safe. */
-  attach(stored: StoredFile, signal: AbortSignal): Promise<Changes>;
+  attach(stored: StoredPages, signal: AbortSignal): Promise<Changes>;
   /** Rule 11: signals all its processes, and kills those that are left after `graceMs`. */
   stop(graceMs: number): Promise<void>;
   /** Kills it, and releases the file. */
@@ -106,6 +128,10 @@ export interface Application {
 }
 
 export interface Changes {
+  /** Rule 22: if it is there, `hasChanges` covers only what has happened before a call of it that has resolved. */
+  settle?(): Promise<void>;
+  /** Rule 30: the next batch also has the changes for which there was no event. */
+  rescan?(): void;
   /** Whether the application has committed anything that is in no batch yet. Throws if the file can't be followed. */
   readonly hasChanges: boolean;
   /** Returns everything that was committed before the call. The first batch always has a part. */

@@ -29,6 +29,13 @@ for id in $groups; do kill -s KILL -- "-$id"; done
 for file in $(grep -ls "$1" /proc/[0-9]*/environ); do id=\${file#/proc/}; kill -s KILL "\${id%/*}"; done
 sleep 0.1; touch -c "$0"`;
 
+interface Suspension {
+  readonly since: number;
+  readonly groups: readonly number[];
+  readonly hasBegun: Promise<void>;
+  users: number;
+}
+
 export class ProcessGroup {
   readonly exited: Promise<Exit>;
   readonly #watchdog: ChildProcess;
@@ -39,7 +46,7 @@ export class ProcessGroup {
   #watched = '';
   /** Undefined once the group has ended, because its id can then be used again. */
   #id: number | undefined;
-  #suspendedAt: number | null = null;
+  #suspension: Suspension | null = null;
   #suspendedMs = 0;
   #continuations: NodeJS.Timeout[] = [];
   #isStopping = false;
@@ -96,26 +103,21 @@ export class ProcessGroup {
   }
 
   get suspendedMs(): number {
-    const since = this.#suspendedAt;
-    return this.#suspendedMs + (since === null ? 0 : performance.now() - since);
+    const since = this.#suspension?.since;
+    return this.#suspendedMs + (since === undefined ? 0 : performance.now() - since);
   }
 
+  /** Suspensions may overlap. */
   async whileSuspended(work: () => Promise<void>): Promise<void> {
     if (this.#isStopping) return work();
-    this.#suspendedAt = performance.now();
-    const groups = groupsOf(this.#find());
+    this.#suspension ??= this.#suspend();
+    const suspension = this.#suspension;
+    suspension.users++;
     try {
-      // A shell with job control ends its job if it sees that stop, so parents stop first and continue last.
-      for (const [i, group] of groups.entries()) {
-        if (i > 0) await pause(1);
-        send(-group, 'SIGSTOP');
-      }
+      await suspension.hasBegun;
       await work();
     } finally {
-      signal(groups.toReversed(), 'SIGCONT');
-      if (groups.length > 1) this.#continueAgain();
-      this.#suspendedMs = this.suspendedMs;
-      this.#suspendedAt = null;
+      if (--suspension.users === 0) this.#resume(suspension);
     }
   }
 
@@ -144,10 +146,29 @@ export class ProcessGroup {
     await this.#output.drain();
   }
 
+  #suspend(): Suspension {
+    const [since, groups] = [performance.now(), groupsOf(this.#find())];
+    // A shell with job control ends its job if it sees that stop, so parents stop first and continue last.
+    const stopAll = async (): Promise<void> => {
+      for (const [i, group] of groups.entries()) {
+        if (i > 0) await pause(1);
+        send(-group, 'SIGSTOP');
+      }
+    };
+    return { since, groups, hasBegun: stopAll(), users: 0 };
+  }
+
+  #resume({ groups }: Suspension): void {
+    signal(groups.toReversed(), 'SIGCONT');
+    if (groups.length > 1) this.#continueAgain();
+    this.#suspendedMs = this.suspendedMs;
+    this.#suspension = null;
+  }
+
   /** A parent such as `script` stops itself once it learns that its child had stopped. */
   #continueAgain(): void {
     const again = (): void => {
-      if (this.#suspendedAt === null) signal(groupsOf(this.#find()), 'SIGCONT');
+      if (this.#suspension === null) signal(groupsOf(this.#find()), 'SIGCONT');
     };
     for (const timer of this.#continuations) clearTimeout(timer);
     this.#continuations = CONTINUE_AGAIN_MS.map(ms => setTimeout(again, ms).unref());

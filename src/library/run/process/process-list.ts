@@ -40,7 +40,7 @@ export function openedBy(pids: readonly number[]): string[] {
   return [...new Set(pids.flatMap(openFilesOf).map(([, target]) => target))];
 }
 
-function openFilesOf(pid: number): [descriptor: string, target: string][] {
+export function openFilesOf(pid: number): [descriptor: string, target: string][] {
   const folder = folderOf(pid);
   if (folder === null) return [];
   return orElse([], () => fs.readdirSync(`${folder}/fd`)).map(descriptor => [
@@ -49,7 +49,7 @@ function openFilesOf(pid: number): [descriptor: string, target: string][] {
   ]);
 }
 
-function textOf(pid: number, name: string): string {
+export function textOf(pid: number, name: string): string {
   const folder = folderOf(pid);
   return folder === null ? '' : orElse('', () => fs.readFileSync(`${folder}/${name}`, 'utf8'));
 }

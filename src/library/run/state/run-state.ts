@@ -73,8 +73,12 @@ export class RunState {
     return this.#read(db => readEntries(db, batch, key));
   }
 
-  /** Creates the tables if the cluster is new, and changes the roster. */
-  async open(change: RosterChange, signal: AbortSignal): Promise<void> {
+  /** Creates the tables if the cluster is new, and changes the roster. @param check Throws if the launcher can't use the data. */
+  async open(
+    change: RosterChange,
+    signal: AbortSignal,
+    check?: (pointer: Pointer) => void,
+  ): Promise<void> {
     await this.transaction(sql => {
       const tables = sql.all<{ name: string }>(TABLES).map(({ name }) => name);
       if (tables.length === 0) {
@@ -85,7 +89,8 @@ export class RunState {
           'the data directory or the backup belongs to a program that uses Kontiki as a library or a preload. Write its database to a file with `kontiki backup export`, put that file at the path of --file, and use a new data directory and backup location. After a preload, its numbers may need a correction (docs/operate/from-preload.md).',
         );
       try {
-        checkedPointer(sql.all<Pointer>(READ_POINTER)[0]!);
+        const pointer = checkedPointer(sql.all<Pointer>(READ_POINTER)[0]!);
+        check?.(pointer);
       } catch (error) {
         throw new UnusableState((error as Error).message);
       }

@@ -17,7 +17,8 @@ export interface WalPosition extends FileSize {
   readonly isSettled: boolean;
 }
 
-const HEADER_BYTES = 48;
+/** Of the WAL, of each of its frames, and of its index. */
+export const HEADER_BYTES = { wal: 32, frame: 24, index: 48 };
 const AT = { isInit: 12, pageSize: 14, frames: 16, pageCount: 20, salt: 32, checksum: 40 };
 const COPIED_AT = 96;
 const ATTEMPTED_AT = 128;
@@ -32,7 +33,7 @@ const wordAt = (at: number): number => view.getUint32(at, IS_LITTLE);
 export function readPosition(index: number): WalPosition {
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     if (readSync(index, bytes, 0, bytes.length, 0) < bytes.length) break;
-    const from = isWhole(0) ? 0 : HEADER_BYTES;
+    const from = isWhole(0) ? 0 : HEADER_BYTES.index;
     if (from > 0 && !isWhole(from)) continue;
     const pageSize = view.getUint16(from + AT.pageSize, IS_LITTLE);
     return {
@@ -42,7 +43,9 @@ export function readPosition(index: number): WalPosition {
       frames: wordAt(from + AT.frames),
       copied: wordAt(COPIED_AT),
       attempted: wordAt(ATTEMPTED_AT),
-      isSettled: bytes.compare(bytes, 0, HEADER_BYTES, HEADER_BYTES, 2 * HEADER_BYTES) === 0,
+      isSettled:
+        bytes.compare(bytes, 0, HEADER_BYTES.index, HEADER_BYTES.index, 2 * HEADER_BYTES.index) ===
+        0,
     };
   }
   throw new Error("the index of the database's WAL is damaged");

@@ -15,10 +15,9 @@ import type { Changes, StoredFile } from '../launcher/site.ts';
 import type { Part } from '../state/page-writer.ts';
 import { LockGuard, type Locks } from './lock-guard.ts';
 import { MEMORY_BYTES_MAX, UnsentPages } from './unsent-pages.ts';
-import { readPosition, type WalPosition } from './wal-index.ts';
+import { HEADER_BYTES, readPosition, type WalPosition } from './wal-index.ts';
 
-const ENDS = ['', '-wal', '-shm'];
-const HEADER_BYTES = { wal: 32, frame: 24 };
+export const ENDS = ['', '-wal', '-shm'];
 /** The most that is read in one turn of the event loop. */
 const READ_BYTES = 1024 * 1024;
 /** A checkpoint of more than this runs in a thread. */
@@ -33,6 +32,9 @@ export interface ReaderSettings {
   readonly writtenAtMs: number | null;
   readonly locks?: Locks;
 }
+
+/** One of the files is no longer at its path. */
+export class Replaced extends Error {}
 
 export class WalReader implements Changes {
   /** True while a batch is being read and replicated. */
@@ -55,6 +57,8 @@ export class WalReader implements Changes {
   /** The WAL was wholly in the database when the present read transaction began, so that transaction ignores it. */
   #ignoresWal = false;
   #isFirst = true;
+  /** The next batch ends here. Until it is taken, the read transaction stays. */
+  #mark: WalPosition | null = null;
   /** The index and the database as they were at one moment between checkpoints. */
   #checkpointed: { position: WalPosition; readonly modifiedMs: number } | null = null;
   #failure: unknown = null;
@@ -109,6 +113,25 @@ export class WalReader implements Changes {
     return frames === copied && this.#ignoresWal ? 0 : frames * pageSize;
   }
 
+  /** Those of the files that it has opened, in the order of ENDS. */
+  get stats(): fs.BigIntStats[] {
+    return this.#descriptors.map(one => fs.fstatSync(one, { bigint: true }));
+  }
+
+  checkFiles(): void {
+    this.#checkedPosition();
+  }
+
+  /** Rule 25: fixes the end of the next batch, and returns a string that identifies it. */
+  mark(): string {
+    this.#mark = this.#checkedPosition();
+    return `${this.#mark.salt}/${this.#mark.frames}`;
+  }
+
+  unmark(): void {
+    this.#mark = null;
+  }
+
   async *take(): AsyncGenerator<Part, void> {
     let unsent: UnsentPages | null = null;
     this.isSending = true;
@@ -120,6 +143,7 @@ export class WalReader implements Changes {
       let size = this.#size;
       unsent = await this.#inTurn(async () => {
         await this.#readFrames();
+        this.#mark = null;
         const taken = this.#unsent;
         this.#unsent = new UnsentPages(this.#settings.spillPath);
         size = this.#size;
@@ -136,6 +160,7 @@ export class WalReader implements Changes {
   move(isUrgent = false): Promise<void> {
     return this.#inTurn(async () => {
       const before = this.#checkedPosition();
+      if (this.#mark !== null) return;
       // A read of new frames takes over a slot of the index that looks free, and so would unprotect a reader without locks.
       const hasNewFrames =
         before.salt !== this.#movedAt?.salt || before.frames !== this.#movedAt.frames;
@@ -202,7 +227,8 @@ export class WalReader implements Changes {
   #changedPages(): AsyncIterable<Part> | Part[] {
     const { stored, writtenAtMs } = this.#settings;
     const main = this.#descriptors[0]!;
-    if (fs.fstatSync(main).mtimeMs === writtenAtMs) return [];
+    const hasSamePages = stored.pageSize === this.#size.pageSize;
+    if (hasSamePages && fs.fstatSync(main).mtimeMs === writtenAtMs) return [];
     return differingParts(main, this.#size.pageSize, stored);
   }
 
@@ -231,7 +257,8 @@ export class WalReader implements Changes {
 
   /** Reads up to the last commit. */
   async #readFrames(): Promise<void> {
-    const { salt, frames, pageSize, pageCount } = this.#checkedPosition();
+    const present = this.#checkedPosition();
+    const { salt, frames, pageSize, pageCount } = this.#mark ?? present;
     if (salt !== this.#salt) [this.#salt, this.#framesRead] = [salt, 0];
     const frameBytes = HEADER_BYTES.frame + pageSize;
     // Many frames pass through one buffer, because they are read faster than V8 would free new ones.
@@ -273,7 +300,7 @@ export class WalReader implements Changes {
     const index = this.#descriptors[2]!;
     const stats = ENDS.map(end => fs.statSync(path + end, { throwIfNoEntry: false }));
     if (stats.map(one => one?.ino).join() !== this.#inodes)
-      throw new Error(`${path} or its WAL was deleted or replaced. ${USE_REPLACE}`);
+      throw new Replaced(`${path} or its WAL was deleted or replaced. ${USE_REPLACE}`);
     if (this.#isCheckpointing) this.#guard.confirm();
     const position = readPosition(index);
     if (position.salt === this.#salt && position.frames < this.#framesRead)

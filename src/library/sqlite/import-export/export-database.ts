@@ -15,13 +15,18 @@ import { Background } from '../storage/background.ts';
 import { syncDirectory, writeSynced } from '../storage/file-storage.ts';
 import { WITHOUT_RECORDS } from '../storage/storage.ts';
 import { type BackupPoint, imageAt } from './backup-point.ts';
+import { writeFolder } from './export-folder.ts';
+import type { Entry } from './folder-entries.ts';
 import {
+  type Blocks,
   checkedPointer,
   chunksOf,
+  FORMATS,
   POINTER_TABLE,
   type Pointer,
   READ_POINTER,
   readChunk,
+  readEntries,
 } from './page-tables.ts';
 import { pathOf } from './path-of.ts';
 
@@ -32,7 +37,7 @@ const HAS_PAGES = `SELECT 1 FROM sqlite_schema WHERE name = '${POINTER_TABLE}'`;
 /**
  * Writes the tables of a sqliteDatabase() or sqliteMachine() to a new file that any SQLite opens. It has no jobs, maps,
  * idempotency keys or fencing tokens, and so does not replace a backup. For a backup of `kontiki run`, it writes the
- * application's own file.
+ * application's own file or folder.
  *
  * @param backup What node.backup() resolves to, or the path or bytes of a stored backup, or a point of a
  * continuous backup as `{ store, at }`.
@@ -57,24 +62,33 @@ export async function exportDatabase(
     const image = isPoint(backup) ? imageAt(backup, `${partial}-replay`) : imageIn(backup);
     await writeSynced(partial, databaseIn(image));
     await background.run(partial, WITHOUT_RECORDS);
-    if (await background.run(partial, [[HAS_PAGES]])) await writeSynced(compact, fileIn(partial));
+    if (await background.run(partial, [[HAS_PAGES]])) await writeData(partial, compact);
     else await writeCompact(background, partial, compact);
     checkIsNew();
     await rename(compact, target);
     syncDirectory(dirname(target));
   } finally {
     await background.close();
-    for (const path of [partial, compact]) await rm(path, { force: true });
+    for (const path of [partial, compact]) await rm(path, { force: true, recursive: true });
   }
 }
 
-/** Yields the application's file as of its last whole batch. */
-async function* fileIn(path: string): AsyncGenerator<Uint8Array, void> {
-  const db = new (sqlite().DatabaseSync)(path, { readOnly: true });
+/** Writes the application's data as of its last whole batch. */
+async function writeData(source: string, target: string): Promise<void> {
+  const db = new (sqlite().DatabaseSync)(source, { readOnly: true });
   try {
     const pointer = checkedPointer(db.prepare(READ_POINTER).get() as unknown as Pointer);
-    if (pointer.batch === 0) throw invalid('the application had no database at that point yet.');
-    yield* chunksOf(pointer, first => readChunk(db, pointer.batch, { ...pointer, id: 0 }, first));
+    if (pointer.batch === 0) throw invalid('the application had no data at that point yet.');
+    const read = (file: Blocks, first: number) => readChunk(db, pointer.batch, file, first);
+    if (pointer.format === FORMATS.file) {
+      const chunks = chunksOf(pointer, first => read({ ...pointer, id: 0 }, first));
+      return await writeSynced(target, chunks);
+    }
+    const entries = new Map<number, Entry | null>();
+    let rows = readEntries(db, pointer.batch, { batch: 0, number: 0 });
+    for (; rows.length > 0; rows = readEntries(db, pointer.batch, rows.at(-1)!))
+      for (const { id, entry } of rows) entries.set(id, entry);
+    await writeFolder(target, entries, read);
   } finally {
     db.close();
   }

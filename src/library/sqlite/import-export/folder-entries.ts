@@ -1,10 +1,12 @@
 // The rows that describe the files, folders and links of `kontiki run --dir`. They are stored as JSON, so the property names
 // are a format (docs/internals/formats.md).
 
+import { chmodSync, chownSync } from 'node:fs';
+
 /** It is relative to the folder, which itself is ''. It has one character for each byte, so that any name survives. */
 export type Path = string;
 
-interface Access {
+export interface Access {
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
@@ -50,6 +52,33 @@ export function decodeEntry(bytes: Uint8Array): Entry | null {
 
 export function blockCountOf(entry: Entry | null): number {
   return entry?.kind === 'file' ? Math.ceil(entry.size / entry.block) : 0;
+}
+
+export function blocksOf(id: number, entry: FileEntry) {
+  return { id, pageSize: entry.block, pageCount: blockCountOf(entry) };
+}
+
+/** The argument for utimes(). Half a millisecond more keeps its rounding from giving the previous one. */
+export function secondsOf({ mtimeMs }: FileEntry): number {
+  return Math.max(0, mtimeMs + 0.5) / 1000;
+}
+
+/** Only root can give a file away. A group that can't be kept gets no more rights than everybody has. */
+export function setAccess(at: Buffer, { mode, uid, gid }: Access, present?: Access): void {
+  const isSame = present?.uid === uid && present.gid === gid;
+  const hasGroup = isSame || chown(at, uid, gid) || chown(at, -1, gid);
+  const given = hasGroup ? mode : mode & ~(0o070 & ~(mode << 3));
+  if (present?.mode !== given) chmodSync(at, given);
+}
+
+/** Returns false if that is not allowed, or the file system has no owners. */
+export function chown(at: Buffer | string, uid: number, gid: number): boolean {
+  try {
+    chownSync(at, uid, gid);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** The argument for node:fs. */

@@ -6,7 +6,11 @@
 import * as fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
-import { renameDurably, writeSynced as writeSyncedOn } from '../../../core/base/durable-files.ts';
+import {
+  type Content,
+  renameDurably,
+  writeSynced as writeSyncedOn,
+} from '../../../core/base/durable-files.ts';
 import { stoppedError } from '../../../core/base/errors.ts';
 import { FilePlace } from '../../../core/base/system-file-place.ts';
 import { systemFiles } from '../../../core/base/system-files.ts';
@@ -339,7 +343,7 @@ function tracked<T>(all: Set<Promise<unknown>>, work: Promise<T>): Promise<T> {
   return work;
 }
 
-export function writeSynced(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+export function writeSynced(path: string, content: Content['content']): Promise<void> {
   return writeSyncedOn(systemHost, path, { content });
 }
 

@@ -1,0 +1,77 @@
+// Writes the stored blocks of a file into a copy.
+
+import * as fs from 'node:fs';
+import { hasCode } from '../../../core/base/files.ts';
+import {
+  blocksOf,
+  type FileEntry,
+  locate,
+  secondsOf,
+  setAccess,
+} from '../../sqlite/import-export/folder-entries.ts';
+import { chunkPagesOf } from '../../sqlite/import-export/page-tables.ts';
+import type { StoredPages } from '../launcher/site.ts';
+import { accessIn } from './disk.ts';
+import type { Steps } from './steps.ts';
+import { type Item, stamp } from './tree.ts';
+
+const OWN_MODE = 0o600;
+
+export function createFile(at: Buffer): void {
+  fs.closeSync(fs.openSync(at, 'wx', OWN_MODE));
+}
+
+/** The application may have made the file read-only. finishFile() gives it its mode again. */
+export function openFile(root: string, { entry }: Item): number {
+  const at = locate(root, entry.paths[0]!);
+  const flags = fs.constants.O_RDWR | fs.constants.O_NOFOLLOW;
+  try {
+    return fs.openSync(at, flags);
+  } catch (error) {
+    if (!hasCode(error, 'EACCES')) throw error;
+    fs.chmodSync(at, OWN_MODE);
+    return fs.openSync(at, flags);
+  }
+}
+
+export function writeAt(file: number, bytes: Uint8Array, at: number): void {
+  for (let done = 0; done < bytes.length;)
+    done += fs.writeSync(file, bytes, done, bytes.length - done, at + done);
+}
+
+/** Writes the chunks that differ. It yields the bytes that it has compared. */
+export function* compareFile(root: string, item: Item, stored: StoredPages): Generator<number> {
+  const entry = item.entry as FileEntry;
+  const blocks = blocksOf(item.id, entry);
+  const step = chunkPagesOf(entry.block);
+  const own = Buffer.allocUnsafe(Math.min(entry.size, step * entry.block));
+  const file = openFile(root, item);
+  try {
+    for (let first = 1; first <= blocks.pageCount; first += step) {
+      const at = (first - 1) * entry.block;
+      const chunk = stored.blocks(blocks, first).subarray(0, entry.size - at);
+      const length = fs.readSync(file, own, 0, chunk.length, at);
+      if (!own.subarray(0, length).equals(chunk)) writeAt(file, chunk, at);
+      yield chunk.length;
+    }
+  } finally {
+    fs.closeSync(file);
+  }
+}
+
+/** Any later write changes the time of modification that it sets, so the stamp can be trusted at once. */
+export function* finishFile(root: string, item: Item): Steps {
+  const entry = item.entry as FileEntry;
+  const at = locate(root, entry.paths[0]!);
+  const file = openFile(root, item);
+  try {
+    const stat = fs.fstatSync(file, { bigint: true });
+    if (Number(stat.size) !== entry.size) fs.ftruncateSync(file, entry.size);
+    setAccess(at, entry, accessIn(stat));
+    fs.futimesSync(file, new Date(), secondsOf(entry));
+    stamp(item, fs.fstatSync(file, { bigint: true }));
+  } finally {
+    fs.closeSync(file);
+  }
+  yield;
+}

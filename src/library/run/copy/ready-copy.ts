@@ -1,0 +1,113 @@
+// Rule 20: a plain copy of the cluster's data, which a standby keeps up to date, so that a succession only renames it. It is
+// never synced. A launcher compares it whole before it relies on it.
+
+import type { Log } from '../../../core/base/log.ts';
+import type { Entry, FileEntry, Path } from '../../sqlite/import-export/folder-entries.ts';
+import { LAST_NUMBER, ROWS_MAX, type RowKey } from '../../sqlite/import-export/page-tables.ts';
+import type { StoredPages } from '../launcher/site.ts';
+import { checkCopy } from './check-copy.ts';
+import { removeAt } from './disk.ts';
+import { everyTenSeconds, paced, type Steps } from './steps.ts';
+import { Tree } from './tree.ts';
+import { type News, updateCopy } from './update-copy.ts';
+
+/** Any write by the application changes this time of a single file. */
+const WRITTEN_AT_MS = Date.parse('2001-01-01T00:00:00Z');
+
+/** The batch whose entries a tree has. */
+export type Mark = Pick<StoredPages, 'batch' | 'generation'>;
+
+export class ReadyCopy {
+  readonly root: string;
+  readonly isIgnored: (path: Path) => boolean;
+  tree = new Tree();
+  readonly #log: Log;
+  #mark: Mark | null = null;
+  #isChecked = false;
+
+  constructor(root: string, log: Log, isIgnored: (path: Path) => boolean = () => false) {
+    this.root = root;
+    this.isIgnored = isIgnored;
+    this.#log = log;
+  }
+
+  async remove(): Promise<void> {
+    this.distrust(null);
+    this.tree = new Tree();
+    await paced(removeAt(this.root));
+  }
+
+  /** Something else may have changed the copy. @param mark That of the tree, if it has changed. Null if there is none. */
+  distrust(mark = this.#mark): void {
+    this.#mark = mark;
+    this.#isChecked = false;
+  }
+
+  /** Afterwards the copy is exact if `current` still has the same batch. Throws NoRoom. */
+  async catchUp(current: () => StoredPages): Promise<void> {
+    const known = this.#mark;
+    this.#mark = null;
+    this.#mark = await paced(this.#steps(current, known));
+    this.#isChecked = true;
+  }
+
+  *#steps(current: () => StoredPages, known: Mark | null): Steps<Mark> {
+    const start = current();
+    const { generation } = start;
+    const continues = generation !== null && generation === known?.generation;
+    let from = continues && start.batch >= known.batch ? known.batch : null;
+    if (from === null) {
+      const [news, stored] = yield* newsAfter(0, current);
+      this.tree = new Tree();
+      for (const [id, entry] of news) {
+        this.tree.set(id, entry);
+        yield;
+      }
+      yield* removeAt(`${this.root}-moving`);
+      yield* checkCopy(this, stored, this.#progress());
+      from = stored.batch;
+      // A launcher of 0.12 does not give its batch to the rows that it overwrites.
+      if (generation === null) return { batch: from, generation };
+    } else if (!this.#isChecked) yield* checkCopy(this, start, this.#progress());
+    if (from === current().batch) return { batch: from, generation };
+    const [news, stored] = yield* newsAfter(from, current);
+    yield* updateCopy(this, from, news, stored);
+    return { batch: stored.batch, generation };
+  }
+
+  #progress(): (share: number) => void {
+    return everyTenSeconds(share =>
+      this.#log('info', `this node's copy of the data is ${Math.floor(100 * share)} % ready`),
+    );
+  }
+}
+
+/**
+ * Returns the entries that have changed from the batch `from` to the last one. A row that is overwritten meanwhile moves to
+ * a later batch, so they are those of one moment.
+ */
+export function* newsAfter(from: number, current: () => StoredPages): Steps<[News, StoredPages]> {
+  const news = new Map<number, Entry | null>();
+  for (let key: RowKey = { batch: from, number: LAST_NUMBER }; ; yield) {
+    const stored = current();
+    if (!stored.isFolder) return [news.set(0, entryOfFile(stored)), stored];
+    const rows = stored.entriesAfter(key);
+    for (const { id, entry } of rows) news.set(id, entry);
+    if (rows.length < ROWS_MAX.entries) return [news, stored];
+    key = rows.at(-1)!;
+  }
+}
+
+/** The file gets its owner and mode when it leaves the launcher's folder. */
+function entryOfFile({ pageSize, pageCount }: StoredPages): FileEntry {
+  const sizes = { size: pageSize * pageCount, block: pageSize };
+  return {
+    kind: 'file',
+    paths: [''],
+    ...sizes,
+    mode: 0o600,
+    uid: -1,
+    gid: -1,
+    mtimeMs: WRITTEN_AT_MS,
+  };
+}

@@ -1,0 +1,36 @@
+// The free space that the launcher leaves on its disk. A full disk would stop the node too, and so cost its vote.
+
+import * as fs from 'node:fs';
+import { dirname } from 'node:path';
+
+/** Room for the growth of the application's WAL and of the node's log. */
+const SPARE_BYTES = 32 * 1024 * 1024;
+const DISK_BLOCK_BYTES = 4096;
+
+export class NoRoom extends Error {
+  /** The free bytes with which the work could go on. */
+  readonly neededBytes: number;
+
+  constructor(lacking: number, neededBytes: number) {
+    super(
+      `the disk lacks ${Math.ceil(lacking / 2 ** 20)} MiB for the application's data. Give each node room for four times that data, and 150 MiB more`,
+    );
+    this.neededBytes = neededBytes;
+  }
+}
+
+/** The bytes that the disk lacks for `bytes` more at this path, or 0. */
+export function lackingBytes(path: string, bytes: number): number {
+  const { bavail, bsize, blocks } = fs.statfsSync(dirname(path));
+  // Some file systems report no sizes.
+  return blocks === 0 ? 0 : Math.max(0, bytes + SPARE_BYTES - bavail * bsize);
+}
+
+export function checkRoom(path: string, growth: number): void {
+  const lacking = growth > 0 ? lackingBytes(path, growth) : 0;
+  if (lacking > 0) throw new NoRoom(lacking, growth);
+}
+
+export function roomFor(fileBytes: number): number {
+  return Math.ceil(fileBytes / DISK_BLOCK_BYTES) * DISK_BLOCK_BYTES;
+}

@@ -1,0 +1,150 @@
+// The application's data on this machine while no application runs, as far as a single file and a folder are alike: the
+// launcher's own folder beside it, with the record and the ready copy.
+
+import * as fs from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import type { Log } from '../../../core/base/log.ts';
+import { writeFolder } from '../../sqlite/import-export/export-folder.ts';
+import type { Path } from '../../sqlite/import-export/folder-entries.ts';
+import { chunksOf } from '../../sqlite/import-export/page-tables.ts';
+import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
+import { removeAt } from '../copy/disk.ts';
+import { newsAfter, ReadyCopy } from '../copy/ready-copy.ts';
+import { checkRoom, lackingBytes, NoRoom, roomFor } from '../copy/room.ts';
+import { paced } from '../copy/steps.ts';
+import type { Found } from '../decisions/found-file.ts';
+import type { StoredPages } from '../launcher/site.ts';
+import { PathRecord } from './path-record.ts';
+
+const LINKS_MAX = 40;
+
+export abstract class LocalData {
+  readonly path: string;
+  readonly folder: string;
+  /** The database of `kontiki sql`. */
+  abstract readonly database: string | undefined;
+  lacksRoom: string | null = null;
+  protected readonly record: PathRecord;
+  protected readonly copy: ReadyCopy;
+  protected readonly log: Log;
+
+  /** @param end That of the names of its copies. */
+  constructor(path: string, end: string, log: Log, isIgnored?: (path: Path) => boolean) {
+    this.path = path;
+    this.folder = ownFolderOf(path);
+    this.log = log;
+    this.record = new PathRecord(path, this.folder);
+    this.copy = new ReadyCopy(join(this.folder, `ready${end}`), log, isIgnored);
+  }
+
+  /** Throws unless `source` can replace the data. It is cheap, so a caller can ask before it stops the application. */
+  abstract checkReplacement(source: string): void;
+
+  /** Rejects once the launcher's folder has been deleted or replaced. */
+  get lost(): Promise<never> {
+    return this.record.lost;
+  }
+
+  get isLost(): boolean {
+    try {
+      this.record.checkPlace();
+      return false;
+    } catch {
+      return true;
+    }
+  }
+
+  /** Touching this file says that no application writes the data any more. */
+  get recordPath(): string {
+    return this.record.path;
+  }
+
+  /** Call it regularly while an application may write the data. */
+  stillOwns(): void {
+    this.record.touch();
+  }
+
+  reached(batch: number): void {
+    this.record.batch = batch;
+  }
+
+  foundFiles(): string[] {
+    const names = fs.existsSync(this.folder) ? fs.readdirSync(this.folder) : [];
+    const found = names.filter(name => /^found-.*(Z|\.db)$/.test(name));
+    return found.map(name => join(this.folder, name));
+  }
+
+  async keep(stored: StoredPages): Promise<string> {
+    const target = join(this.folder, `replaced-${now()}${stored.isFolder ? '' : '.db'}`);
+    const [entries] = await paced(newsAfter(0, () => stored));
+    const sizes = entries.values().map(one => (one?.kind === 'file' ? roomFor(one.size) : 0));
+    await this.makeRoom(sizes.reduce((sum, size) => sum + size, 0));
+    await paced(removeAt(this.work));
+    try {
+      if (stored.isFolder) await writeFolder(this.work, entries, stored.blocks);
+      else await writeFile(this.work, chunksOf(stored, stored.chunk), { mode: 0o600, flush: true });
+      stored.checkIsCurrent();
+    } catch (error) {
+      await paced(removeAt(this.work));
+      throw error;
+    }
+    fs.renameSync(this.work, target);
+    syncDirectory(this.folder);
+    return target;
+  }
+
+  close(): void {
+    this.record.close();
+  }
+
+  protected get work(): string {
+    return join(this.folder, 'partial');
+  }
+
+  protected found(kind: Found['kind']): Found {
+    const { cluster, isOwn, left } = this.record.recorded;
+    return { kind, cluster, leftAt: left ?? null, reached: isOwn ? this.record.batch : 0 };
+  }
+
+  /** The copy can be made again, so it gives way. */
+  protected async makeRoom(bytes: number): Promise<void> {
+    if (lackingBytes(this.work, bytes) > 0) await this.copy.remove();
+    checkRoom(this.work, bytes);
+  }
+
+  /** Resolves to the error if the disk lacks room. The node then needs it more than a copy that can't be completed. */
+  protected async tryToCopy(work: () => Promise<void>): Promise<NoRoom | null> {
+    try {
+      await work();
+      this.lacksRoom = null;
+      return null;
+    } catch (error) {
+      if (!(error instanceof NoRoom)) throw error;
+      this.lacksRoom = error.message;
+      await this.copy.remove();
+      return error;
+    }
+  }
+}
+
+export function ownFolderOf(path: string): string {
+  return `${path}.kontiki`;
+}
+
+/** SQLite keeps its WAL beside the target of a link. That target need not exist yet. */
+export function targetOf(path: string): string {
+  let target = path;
+  for (let i = 0; i < LINKS_MAX; i++) {
+    if (!fs.lstatSync(target, { throwIfNoEntry: false })?.isSymbolicLink()) break;
+    target = resolve(fs.realpathSync(dirname(target)), fs.readlinkSync(target));
+  }
+  const folder = dirname(target);
+  const real = fs.existsSync(folder) ? fs.realpathSync(folder) : targetOf(folder);
+  return join(real, basename(target));
+}
+
+/** The time as a part of a file's name. */
+export function now(): string {
+  return new Date().toISOString().replace(/[-:]/g, '');
+}

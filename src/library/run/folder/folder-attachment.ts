@@ -1,0 +1,184 @@
+// The launcher's hold on a folder during one epoch. It also looks for what would escape the replication (rules 24 and 30).
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import type { Log } from '../../../core/base/log.ts';
+import { isInside } from '../../../core/base/system-path.ts';
+import { locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
+import { listAt } from '../copy/disk.ts';
+import type { Item } from '../copy/tree.ts';
+import { targetOf } from '../file/local-data.ts';
+import { databasesOf } from '../file/other-state.ts';
+import type { Changes } from '../launcher/site.ts';
+import { sharedMappingsOf, writtenBy } from '../process/open-files.ts';
+import { openedBy } from '../process/process-list.ts';
+import {
+  type Attachment,
+  checkDatabase,
+  followDatabase,
+  type Running,
+} from '../wal/follow-database.ts';
+import { FolderReader } from './folder-reader.ts';
+import { pathIn } from './layout.ts';
+import type { LocalFolder } from './local-folder.ts';
+import type { OpenDatabase } from './named-databases.ts';
+import { systemQueueSize } from './watcher.ts';
+
+const INSPECT_MS = 2000;
+const AUDIT_EVERY_MS = 60_000;
+const AUDITS_MAX = 1000;
+const OUTSIDE_EVERY_MS = 30_000;
+/** The application is suspended from the third round on, so further changes come from another program. */
+const WARN_AT_ROUND = 100;
+
+export class FolderAttachment implements Attachment {
+  readonly #folder: LocalFolder;
+  readonly #log: Log;
+  readonly #reader: FolderReader;
+  #application!: Running;
+  #databases: string[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  #audit: { readonly items: Iterator<Item>; readonly nextAt: number };
+  #outsideAt = 0;
+  readonly #warned = new Set<string>();
+
+  /** Rule 22: the folder is watched before the application can change it. */
+  constructor(folder: LocalFolder, log: Log) {
+    const { stored, tree } = folder.written!;
+    const { path: root, isIgnored } = folder.layout;
+    this.#folder = folder;
+    this.#log = log;
+    this.#reader = new FolderReader({
+      ...{ root, tree, isIgnored, log, queueSize: systemQueueSize() },
+      readBlocks: stored.stagedBlocks,
+      onlyAppends: path => this.#onlyAppends(path),
+      suspend: until => void this.#application.group.whileSuspended(() => until),
+      onChanged: round => this.#warnOfWriter(round),
+      onCost: (path, bytes) => folder.costs.add(path, bytes),
+    });
+    folder.onCommitted = batch => {
+      this.#reader.batch.committed();
+      folder.mark = { batch, generation: stored.generation };
+    };
+    this.#audit = { items: [].values(), nextAt: performance.now() + AUDIT_EVERY_MS };
+  }
+
+  async attach(application: Running): Promise<Changes> {
+    const { layout, written } = this.#folder;
+    this.#application = application;
+    const { processes } = application.group;
+    this.#checkMappings(processes);
+    const outside = this.#outsideDatabases(processes);
+    if (outside.length > 0)
+      throw new Error(
+        `the application has opened ${outside.join(' and ')} for writing, which is outside --dir and would be lost. Let it use ${layout.path}, which should be the same path on all nodes. If that file may be lost, give its absolute path to --ignore`,
+      );
+    for (const path of new Set(layout.databases.map(targetOf))) {
+      if (!isInside(path, layout.path))
+        throw new Error(`a link leads --file to ${path}, which is outside --dir and would be lost`);
+      const isNew = written!.tree.at(pathIn(layout.path, path)) === undefined;
+      await checkDatabase(path, application, { isNew, followed: this.#databases });
+      await this.#reader.databases.follow(pathIn(layout.path, path), this.#open, true);
+      this.#databases.push(path);
+    }
+    if (listAt(layout.path, '').length === 0)
+      this.#log(
+        'warn',
+        `the application has started, but ${layout.path} is still empty. Check that it keeps its data there, because nothing else survives a failover`,
+      );
+    this.#timer = setInterval(() => {
+      Promise.try(() => this.#inspect()).catch(error => this.#reader.fail(error));
+    }, INSPECT_MS);
+    return this.#reader;
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#folder.onCommitted = () => {};
+    await this.#reader.close();
+  }
+
+  readonly #open: OpenDatabase = settings =>
+    followDatabase(
+      { ...settings, spillPath: join(this.#folder.folder, 'unsent') },
+      this.#application,
+    );
+
+  /** Rule 27: those that the application has replaced, and opened again. */
+  get #reopened(): string[] {
+    const { path: root } = this.#folder;
+    const free = this.#databases.filter(one => !this.#reader.databases.has(pathIn(root, one)));
+    const opened = free.length === 0 ? [] : openedBy(this.#application.group.processes);
+    return free.filter(one => opened.includes(one) && opened.includes(`${one}-shm`));
+  }
+
+  readonly #updateDatabases = async (): Promise<void> => {
+    const { databases } = this.#reader;
+    databases.takeAccess();
+    for (const path of this.#reopened)
+      await databases.follow(pathIn(this.#folder.path, path), this.#open, false);
+  };
+
+  #inspect(): Promise<void> {
+    const reader = this.#reader;
+    const { processes } = this.#application.group;
+    const now = performance.now();
+    this.#checkMappings(processes);
+    if (reader.databases.haveNewAccess || this.#reopened.length > 0)
+      reader.beforeNextBatch(this.#updateDatabases);
+    if (now >= this.#outsideAt) {
+      this.#outsideAt = now + OUTSIDE_EVERY_MS;
+      for (const path of this.#outsideDatabases(processes)) this.#warnOfOutside(path);
+    }
+    for (let i = 0; i < AUDITS_MAX; i++) {
+      const { done, value } = this.#audit.items.next();
+      if (!done) reader.audit(value);
+      else if (now < this.#audit.nextAt) break;
+      else this.#audit = { items: reader.batch.tree.items.values(), nextAt: now + AUDIT_EVERY_MS };
+    }
+    return reader.noteQuiet();
+  }
+
+  /** A write through a shared mapping makes no event. SQLite makes its `-shm` again. */
+  #checkMappings(processes: readonly number[]): void {
+    const { path: root, isIgnored } = this.#folder.layout;
+    const isData = (path: string) =>
+      isInside(path, root) && !path.endsWith('-shm') && !isIgnored(pathIn(root, path));
+    const path = sharedMappingsOf(processes).find(isData);
+    if (path !== undefined)
+      throw new Error(
+        `the application writes ${path} through a memory map, which can't be replicated. Let it use ordinary writes. If the file is a cache or a lock, give it to --ignore`,
+      );
+  }
+
+  #outsideDatabases(processes: readonly number[]): string[] {
+    const { path: root, mayBeLost } = this.#folder.layout;
+    const written = new Set(writtenBy(processes).map(({ path }) => path));
+    const isOutside = (path: string) =>
+      written.has(path) && !isInside(path, root) && !mayBeLost(path);
+    return databasesOf(processes, this.#databases, isOutside);
+  }
+
+  #warnOfOutside(path: string): void {
+    if (this.#warned.has(path) || this.#warned.size >= AUDITS_MAX) return;
+    this.#warned.add(path);
+    this.#log(
+      'warn',
+      `the application has opened the SQLite file ${path}, which is not replicated. Only ${this.#folder.path} survives a failover`,
+    );
+  }
+
+  #warnOfWriter(round: number): void {
+    if (round !== WARN_AT_ROUND) return;
+    this.#log(
+      'warn',
+      `all answers wait, because a program outside the command of kontiki run keeps writing to ${this.#folder.path}. Stop it, make it part of the command, or give its files to --ignore`,
+    );
+  }
+
+  #onlyAppends(path: Path): boolean {
+    const at = locate(this.#folder.path, path).toString();
+    const writers = writtenBy(this.#application.group.processes, one => one === at);
+    return writers.length > 0 && writers.every(({ flags }) => flags & fs.constants.O_APPEND);
+  }
+}

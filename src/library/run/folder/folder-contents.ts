@@ -1,0 +1,127 @@
+// Looks at a folder while no application runs on it, and moves its ignored files, which belong to this machine.
+
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { open } from 'node:fs/promises';
+import {
+  type FolderEntry,
+  locate,
+  type Path,
+  parentOf,
+} from '../../sqlite/import-export/folder-entries.ts';
+import { accessIn, listAt, removeAt, statAt, targetAt, unlock, walk } from '../copy/disk.ts';
+import type { Steps } from '../copy/steps.ts';
+
+const SYNCERS = 4;
+
+type IsIgnored = (path: Path) => boolean;
+
+export interface Contents {
+  /** Whether it has a file or a link. */
+  readonly hasData: boolean;
+  readonly changedMs: number;
+  /** Changes with any write. */
+  readonly stamp: string;
+}
+
+export function* contentsOf(root: string, isIgnored: IsIgnored): Steps<Contents> {
+  const hash = createHash('sha256');
+  let [hasData, changedMs] = [false, Number(statAt(root, '')?.ctimeMs ?? 0)];
+  for (const [path, stat] of walk(root, isIgnored)) {
+    const isData = stat.isFile() || stat.isSymbolicLink();
+    hasData ||= isData;
+    changedMs = Math.max(changedMs, Number(stat.ctimeMs));
+    if (isData) hash.update(`${path}\0${stat.ino}/${stat.size}/${stat.ctimeNs}\0`);
+    else if (stat.isDirectory()) hash.update(`${path}\0${stat.mode}\0`);
+    yield;
+  }
+  return { hasData, changedMs, stamp: hash.digest('hex') };
+}
+
+/** It is the same for the same files on another machine. @param onProgress Gets the bytes that it has read. */
+export function* hashOf(
+  root: string,
+  isIgnored: IsIgnored,
+  onProgress: (bytes: number) => void,
+): Steps<string> {
+  const [hash, buffer] = [createHash('sha256'), Buffer.allocUnsafe(1024 * 1024)];
+  let done = 0;
+  for (const [path, stat] of walk(root, isIgnored)) {
+    if (stat.isSymbolicLink()) hash.update(`${path}\0link\0${targetAt(root, path)}\0`);
+    yield;
+    if (!stat.isFile()) continue;
+    hash.update(`${path}\0${stat.size}\0`);
+    const file = fs.openSync(locate(root, path), 'r');
+    try {
+      for (let length = fs.readSync(file, buffer); length > 0; length = fs.readSync(file, buffer)) {
+        hash.update(buffer.subarray(0, length));
+        done += length;
+        onProgress(done);
+        yield;
+      }
+    } finally {
+      fs.closeSync(file);
+    }
+  }
+  return hash.digest('hex');
+}
+
+/** With the root, and each before its contents. */
+export function foldersOf(root: string, isIgnored: IsIgnored): FolderEntry[] {
+  const all = [['', statAt(root, '')!] as const, ...walk(root, isIgnored)];
+  const folders = all.filter(([, stat]) => stat.isDirectory());
+  return folders.map(([path, stat]) => ({ kind: 'folder', paths: [path], ...accessIn(stat) }));
+}
+
+export async function syncFolder(root: string, isIgnored: IsIgnored): Promise<void> {
+  const paths = walk(root, isIgnored).filter(([, stat]) => stat.isFile() || stat.isDirectory());
+  const sync = async (path: Path): Promise<void> => {
+    await using file = await open(locate(root, path), 'r');
+    await file.sync();
+  };
+  const syncRest = async (): Promise<void> => {
+    for (const [path] of paths) await sync(path);
+  };
+  await Promise.all([sync(''), ...Array.from({ length: SYNCERS }, syncRest)]);
+}
+
+/** Moves the ignored paths of one folder into another. They replace those that are there. */
+export function* moveIgnored(
+  from: string,
+  to: string,
+  isIgnored: IsIgnored,
+  folder: Path = '',
+): Steps {
+  for (const path of listAt(from, folder)) {
+    const stat = statAt(from, path);
+    yield;
+    if (stat?.isDirectory() && (!isIgnored(path) || statAt(to, path)?.isDirectory()))
+      yield* moveIgnored(from, to, isIgnored, path);
+    else if (stat !== null && isIgnored(path)) {
+      yield* makeParents(to, parentOf(path));
+      yield* removeAt(to, path);
+      fs.renameSync(locate(from, path), locate(to, path));
+    }
+  }
+}
+
+function* makeParents(root: string, folder: Path): Steps {
+  if (folder !== '') yield* makeParents(root, parentOf(folder));
+  const stat = statAt(root, folder);
+  if (stat?.isDirectory()) return unlock(root, folder, stat);
+  yield* removeAt(root, folder);
+  fs.mkdirSync(locate(root, folder));
+}
+
+/** Removes a folder that has no data. Throws if it has. */
+export function* removeEmpty(root: string, path: Path = ''): Steps {
+  const stat = statAt(root, path);
+  if (stat === null) return;
+  if (stat.isFile() || stat.isSymbolicLink())
+    throw new Error(`something else has written ${locate(root, path)}`);
+  yield;
+  if (!stat.isDirectory()) return fs.unlinkSync(locate(root, path));
+  unlock(root, path, stat);
+  for (const child of listAt(root, path)) yield* removeEmpty(root, child);
+  fs.rmdirSync(locate(root, path));
+}

@@ -1,0 +1,72 @@
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { pathOfText } from '../../sqlite/import-export/folder-entries.ts';
+import { PathRecord } from '../file/path-record.ts';
+import { takeEarlierFolder } from './earlier-node.ts';
+import { type FolderSettings, layoutOf } from './layout.ts';
+
+const layout = (given: Partial<FolderSettings>, apart = {}) =>
+  layoutOf({ dir: 'no-data', files: [], ignored: [], ...given }, apart);
+
+test.each<[Partial<FolderSettings>, string]>([
+  [{ dir: '.' }, 'contains the working directory'],
+  [{ dir: '..' }, 'contains the working directory'],
+  [{ dir: 'package.json' }, 'is a file'],
+  [{ files: ['app.db'] }, 'must be inside --dir'],
+  [{ files: ['no-data'] }, 'must be inside --dir'],
+  [{ files: ['no-data/db/app.db'], ignored: ['db'] }, 'which would be lost'],
+  [{ ignored: ['**'] }, 'the whole folder'],
+  [{ ignored: ['./'] }, 'the whole folder'],
+  [{ ignored: ['no-data/logs'] }, "Write --ignore 'logs'"],
+  [{ ignored: ['../cache.db'] }, 'an absolute path'],
+  [{ dir: '/dev' }, 'is a mount point'],
+])('rule 28: refuses %j', (given, text) => {
+  expect(() => layout(given)).toThrow(text);
+});
+
+test("rule 28: refuses a folder with the node's own data", () => {
+  expect(() => layout({}, { 'the backups': 'no-data/backups' })).toThrow('contains the backups');
+});
+
+test.each([
+  ['logs', ['logs', 'logs/a', 'logs/.b/c'], ['uploads/logs', 'logs2', '']],
+  ['./logs/', ['logs/a'], ['a']],
+  [join(process.cwd(), 'no-data/logs'), ['logs/a'], ['a']],
+  ['*.log', ['a.log', '.a.log'], ['uploads/a.log']],
+  ['**/*.{log,tmp}', ['a.log', 'b/ä.tmp'], ['a.logs']],
+  ['cache.db', ['cache.db-wal', 'cache.db-journal'], ['cache.db2']],
+  ['!keep', ['!keep'], ['other']],
+  ['bücher', ['bücher/a'], []],
+])('--ignore %s', (pattern, ignored, kept) => {
+  const { isIgnored } = layout({ ignored: [pattern] });
+  expect([...ignored, ...kept].filter(path => isIgnored(pathOfText(path)))).toEqual(ignored);
+});
+
+/** Makes the folders of launchers with --file alone, and starts one with `--dir app --file app/data.db`. */
+function afterStart(earlier: string[], dataDir?: string): string[] {
+  const root = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'kontiki-layout-')));
+  onTestFinished(() => fs.rmSync(root, { recursive: true }));
+  for (const file of earlier) {
+    new PathRecord(join(root, file), join(root, `${file}.kontiki`)).close();
+    fs.mkdirSync(join(root, `${file}.kontiki/node`));
+  }
+  const dir = join(root, 'app');
+  takeEarlierFolder(layout({ dir, files: [join(dir, 'data.db')] }), dataDir, () => {});
+  const paths = fs.readdirSync(root, { recursive: true, encoding: 'utf8' });
+  return paths.filter(path => path.endsWith('node')).sort();
+}
+
+test("rule 29: the node's data moves beside the folder, and is never left behind or replicated", () => {
+  expect(afterStart(['data.db'])).toEqual(['app.kontiki/node']);
+  expect(afterStart(['app/data.db'])).toEqual(['app.kontiki/node']);
+  expect(afterStart(['data.db', 'other.db'])).toEqual([
+    'app.kontiki/node',
+    'other.db.kontiki/node',
+  ]);
+  expect(afterStart(['data.db'], '/elsewhere')).toEqual(['data.db.kontiki/node']);
+  expect(() => afterStart(['renamed.db'])).toThrow('would start empty');
+  expect(() => afterStart(['app/db/other.db'])).toThrow('must not be replicated');
+  expect(() => afterStart(['data.db', 'app/data.db'])).toThrow('must not be replicated');
+});

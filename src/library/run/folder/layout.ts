@@ -1,0 +1,118 @@
+// Rule 28: checks --dir, --file and --ignore against each other and against the machine.
+
+import * as fs from 'node:fs';
+import { dirname, isAbsolute, normalize, relative, resolve } from 'node:path';
+import picomatch from 'picomatch';
+import { invalid } from '../../../core/base/check-options.ts';
+import { isInside } from '../../../core/base/system-path.ts';
+import { type Path, pathOfText, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
+import { targetOf } from '../file/local-data.ts';
+import { statOf } from '../file/sqlite-files.ts';
+
+const MOUNTS = '/proc/self/mountinfo';
+/** A database's WAL and journal are ignored with it. */
+const SIDE_FILE = /-(wal|shm|journal)$/;
+
+export interface FolderSettings {
+  readonly dir: string;
+  readonly files: readonly string[];
+  readonly ignored: readonly string[];
+}
+
+export interface Layout {
+  /** Absolute, and without links. */
+  readonly path: string;
+  /** Absolute. A link within the folder is followed only once the application runs. */
+  readonly databases: readonly string[];
+  readonly ignoresAny: boolean;
+  /** True also for everything in an ignored folder. */
+  isIgnored(path: Path): boolean;
+  /** For the absolute path of a file beyond the folder. */
+  mayBeLost(path: string): boolean;
+}
+
+/** @param apart What the folder must not contain, by its description. */
+export function layoutOf(
+  { dir, files, ignored }: FolderSettings,
+  apart: Readonly<Record<string, string | undefined>>,
+): Layout {
+  const path = targetOf(resolve(dir));
+  if (isInside(fs.realpathSync(process.cwd()), path))
+    throw invalid(
+      `--dir ${dir} contains the working directory, so the cluster would overwrite each deploy with the previous release. Give the application a folder that has only its data.`,
+    );
+  for (const [what, other] of Object.entries(apart))
+    if (other !== undefined && isInside(targetOf(resolve(other)), path))
+      throw invalid(
+        `--dir ${dir} contains ${what}, ${other}, which must not be replicated. Move that out of the folder, or let the application use a subfolder.`,
+      );
+  if (statOf(path)?.isFile())
+    throw invalid(`${path} is a file. --dir must be the folder with the application's data.`);
+  checkMounts(path);
+  const insideOf = (given: string): string | undefined =>
+    [
+      [resolve(given), resolve(dir)],
+      [targetOf(resolve(given)), path],
+    ].flatMap(([one, root]) => (isInside(one!, root!) ? relative(root!, one!) : []))[0];
+  const patterns = ignored.map(one => patternOf(one, dir, insideOf));
+  const matches = matcherOf(patterns.filter(one => !isAbsolute(one)));
+  const databases = files.map(file => {
+    const inside = insideOf(file);
+    if (!inside) throw invalid(`--file ${file} must be inside --dir ${dir}.`);
+    if (matches(inside)) throw invalid(`--ignore matches --file ${file}, which would be lost.`);
+    return resolve(path, inside);
+  });
+  return {
+    ...{ path, databases: [...new Set(databases)], ignoresAny: patterns.length > 0 },
+    isIgnored: one => patterns.length > 0 && one !== '' && matches(textOfPath(one)),
+    mayBeLost: matcherOf(patterns.filter(one => isAbsolute(one))),
+  };
+}
+
+export function pathIn(root: string, absolute: string): Path {
+  return pathOfText(relative(root, absolute));
+}
+
+/** It is relative to the folder, unless it is beyond it. */
+function patternOf(
+  given: string,
+  dir: string,
+  insideOf: (path: string) => string | undefined,
+): string {
+  const pattern = normalize(given).replace(/(?<=.)\/$/, '');
+  const inside = isAbsolute(pattern) ? insideOf(pattern) : pattern;
+  if (inside === undefined) return pattern;
+  if (/^[.*/]*$/.test(inside) && inside !== '.*')
+    throw invalid(
+      `--ignore ${given} would match the whole folder, so nothing would be replicated.`,
+    );
+  const meant = isAbsolute(pattern) ? undefined : insideOf(pattern);
+  if (pattern.startsWith('../') || meant !== undefined)
+    throw invalid(
+      `--ignore is relative to --dir ${dir}, so ${given} is ambiguous. ${meant ? `Write --ignore '${meant}', or` : 'Write'} an absolute path.`,
+    );
+  return inside;
+}
+
+function matcherOf(patterns: readonly string[]): (path: string) => boolean {
+  const all = patterns.flatMap(one => [one, `${one}/**`]);
+  const matches = picomatch(all, { dot: true, nonegate: true });
+  return path => matches(path) || (SIDE_FILE.test(path) && matches(path.replace(SIDE_FILE, '')));
+}
+
+/** A succession renames the folder, and the launcher's own data lies beside it. */
+function checkMounts(path: string): void {
+  const lines = fs.existsSync(MOUNTS) ? fs.readFileSync(MOUNTS, 'utf8').split('\n') : [];
+  const character = (_: string, octal: string) => String.fromCharCode(Number.parseInt(octal, 8));
+  const mounts = lines.flatMap(line => line.split(' ')[4]?.replace(/\\(\d{3})/g, character) ?? []);
+  const isOtherDevice = (statOf(path) ?? statOf(dirname(path)))?.dev !== statOf(dirname(path))?.dev;
+  if (isOtherDevice || mounts.includes(path))
+    throw invalid(
+      `${path} is a mount point, but the launcher must rename --dir and keep its own data beside it. Move the application's data into a folder on that volume, such as ${path}/app, and give that to the application and to --dir.`,
+    );
+  const inner = mounts.find(one => isInside(one, path));
+  if (inner !== undefined)
+    throw invalid(
+      `${inner} is a mount point inside --dir. Mount it elsewhere, and put a symbolic link to it into the folder.`,
+    );
+}

@@ -1,0 +1,257 @@
+// The application's folder on this machine while no application runs: the launcher finds it, moves it, reads it into the
+// cluster, and puts its ready copy in its place.
+
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Log } from '../../../core/base/log.ts';
+import { isInside } from '../../../core/base/system-path.ts';
+import { locate, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
+import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
+import { makeFolder, OWNER_BITS, removeAt, statAt, unlock } from '../copy/disk.ts';
+import type { Mark } from '../copy/ready-copy.ts';
+import { lackingBytes } from '../copy/room.ts';
+import { everyTenSeconds, paced } from '../copy/steps.ts';
+import { Tree } from '../copy/tree.ts';
+import type { Found, Position } from '../decisions/found-file.ts';
+import { LocalData, now } from '../file/local-data.ts';
+import { removeAll, statOf } from '../file/sqlite-files.ts';
+import type { DatabaseFile, PathCost, StoredPages } from '../launcher/site.ts';
+import { writerIn } from '../process/open-files.ts';
+import type { Batch } from '../state/page-writer.ts';
+import {
+  contentsOf,
+  foldersOf,
+  hashOf,
+  moveIgnored,
+  removeEmpty,
+  syncFolder,
+} from './folder-contents.ts';
+import { type Layout, pathIn } from './layout.ts';
+import { PathCosts } from './path-costs.ts';
+import {
+  isPlaceholder,
+  makePlaceholder,
+  placeholdersOf,
+  removePlaceholder,
+} from './placeholder.ts';
+import { readFolder } from './read-folder.ts';
+
+/** Each attempt reads all entries. */
+const ROOM_RETRY_MS = 30_000;
+
+export class LocalFolder extends LocalData implements DatabaseFile {
+  readonly isFolder = true;
+  readonly database: string | undefined;
+  readonly layout: Layout;
+  readonly costs = new PathCosts();
+  /** What write() has put at the path. Null once the folder has left it. */
+  written: { readonly stored: StoredPages; readonly tree: Tree } | null = null;
+  /** The batch of the written tree, while an epoch follows the folder and afterwards. */
+  mark: Mark | null = null;
+  onCommitted: (batch: number) => void = () => {};
+  #hashed = { stamp: '', hash: '' };
+  #placeholders = '';
+  #noRoom = { neededBytes: 0, retryAt: 0 };
+
+  constructor(layout: Layout, log: Log) {
+    super(layout.path, '', log, layout.isIgnored);
+    this.layout = layout;
+    this.database = layout.databases[0];
+    // The launcher's folder may come from the time of a single file.
+    removeAll(join(this.folder, 'ready.db'));
+  }
+
+  async find(): Promise<Found> {
+    this.record.checkPlace();
+    const { isOwn, isFolder, left } = this.record.recorded;
+    const database = this.database === undefined ? undefined : statOf(this.database);
+    const found = (kind: Found['kind']): Found => ({
+      ...this.found(kind),
+      hasDatabase: database?.isFile() === true,
+    });
+    if (statAt(this.path, '') === null) return found('none');
+    if (this.written !== null && isOwn) return found('own');
+    const { hasData, changedMs, stamp } = await this.#contents();
+    const isUnchanged = isOwn ? changedMs <= this.record.modifiedMs : left?.stamp === stamp;
+    if (isFolder && isUnchanged) return found('own');
+    return found(hasData ? 'foreign' : 'none');
+  }
+
+  /** Each entry has its own. */
+  access(): undefined {}
+
+  async hash(): Promise<string> {
+    const { stamp } = await this.#contents();
+    if (this.#hashed.stamp === stamp) return this.#hashed.hash;
+    const onProgress = everyTenSeconds((bytes: number) =>
+      this.log('info', `the launcher has read ${Math.floor(bytes / 2 ** 20)} MiB of ${this.path}`),
+    );
+    this.#hashed = {
+      stamp,
+      hash: await paced(hashOf(this.path, this.layout.isIgnored, onProgress)),
+    };
+    return this.#hashed.hash;
+  }
+
+  costliestPaths(): PathCost[] {
+    return this.costs.costliest;
+  }
+
+  async move(wanted: 'ready' | 'original' | 'found'): Promise<string> {
+    const { path, copy } = this;
+    const { cluster, folders = [] } = this.record.recorded;
+    // The application's own processes have ended, so this is one that an operator has started.
+    const writer = writerIn(path, file => this.layout.isIgnored(pathIn(path, file)));
+    // Its last writes may be in no batch, so the next epoch must not delete this copy.
+    const as = writer !== undefined && wanted === 'ready' ? 'found' : wanted;
+    const hash = as === 'original' ? (this.#hashed.hash || (await this.hash())).slice(0, 12) : '';
+    const target = as === 'ready' ? copy.root : join(this.folder, `${as}-${hash || now()}`);
+    const mark = as === 'ready' && this.written !== null ? this.mark : null;
+    removePlaceholder(path);
+    unlock(path, '', statAt(path, '')!);
+    await paced(removeAt(target));
+    if (as !== 'ready') await this.#moveIgnored(path, copy.root);
+    fs.renameSync(path, target);
+    syncDirectory(this.folder);
+    if (as === 'ready' || this.written !== null) copy.distrust(mark);
+    if (mark !== null) copy.tree = this.written!.tree;
+    this.written = null;
+    // A first start that has failed leaves the folder as it has found it.
+    for (const entry of folders) await paced(makeFolder(path, entry));
+    if (folders.length > 0) await this.#moveIgnored(copy.root, path);
+    this.record.write({ cluster, isFolder: true });
+    if (writer !== undefined)
+      this.log(
+        'error',
+        `process ${writer.pid} still has ${writer.path} open for writing, which is now in ${target}. What it writes is only there. Stop it. A worker that keeps running belongs in the command of kontiki run`,
+      );
+    return target;
+  }
+
+  async block(cluster: number): Promise<void> {
+    this.record.write({ cluster, isFolder: true });
+    // The user's empty folders stay for the application's first start.
+    if (cluster === 0) return this.unblock();
+    const databases = this.layout.databases.map(one => pathIn(this.path, one));
+    const paths = placeholdersOf(this.copy.tree, databases);
+    if (paths.join('\0') === this.#placeholders && isPlaceholder(this.path)) return;
+    await this.#free();
+    makePlaceholder(this.path, paths);
+    this.#placeholders = paths.join('\0');
+  }
+
+  unblock(): void {
+    if (!this.record.recorded.isOwn) removePlaceholder(this.path);
+  }
+
+  read(source: string, stored: StoredPages): Batch {
+    return readFolder({ layout: this.layout, source, stored, log: this.log, keepsDatabase: false });
+  }
+
+  readBeside(stored: StoredPages): Batch {
+    const { layout, log } = this;
+    removePlaceholder(this.path);
+    fs.mkdirSync(dirname(this.database!), { recursive: true });
+    return readFolder({ layout, source: this.path, stored, log, keepsDatabase: true });
+  }
+
+  async follow(current: () => StoredPages): Promise<void> {
+    const { neededBytes, retryAt } = this.#noRoom;
+    if (performance.now() < retryAt && lackingBytes(this.copy.root, neededBytes) > 0) return;
+    const noRoom = await this.tryToCopy(() => this.copy.catchUp(current));
+    const next = noRoom === null ? 0 : performance.now() + ROOM_RETRY_MS;
+    this.#noRoom = { neededBytes: noRoom?.neededBytes ?? 0, retryAt: next };
+  }
+
+  async write(stored: StoredPages, cluster: number): Promise<void> {
+    if (stored.batch === 0) return this.#writeFirst(stored, cluster);
+    const { copy } = this;
+    await this.#free();
+    // A file that someone has taken out of the copy would otherwise be deleted in the cluster too.
+    copy.distrust();
+    const noRoom = await this.tryToCopy(() => copy.catchUp(() => stored));
+    if (noRoom !== null) throw noRoom;
+    stored.checkIsCurrent();
+    await this.#free();
+    this.record.write({ cluster, isFolder: true, isOwn: true });
+    const { tree } = copy;
+    copy.distrust(null);
+    fs.renameSync(copy.root, this.path);
+    this.written = { stored, tree };
+    this.mark = stored;
+    lockFolders(this.path, tree);
+  }
+
+  override reached(batch: number): void {
+    super.reached(batch);
+    this.onCommitted(batch);
+  }
+
+  async leave(position: Position): Promise<boolean> {
+    if ((await this.find()).kind !== 'own') return false;
+    // Otherwise the next start would adopt what a power loss has left of it.
+    await syncFolder(this.path, this.layout.isIgnored);
+    syncDirectory(dirname(this.path));
+    const left = { ...position, stamp: (await this.#contents()).stamp };
+    this.record.write({ cluster: position.cluster, isFolder: true, left });
+    return true;
+  }
+
+  checkReplacement(source: string): void {
+    const stat = statOf(source);
+    if (stat?.isFile())
+      throw new Error(
+        `${source} is a file, but with --dir the replacement is a whole folder. Put it into a folder with the application's other files, and give that folder`,
+      );
+    if (!stat?.isDirectory()) throw new Error(`${source} is not a folder on this node`);
+    if (isInside(source, this.path) || isInside(this.path, source) || source === this.copy.root)
+      throw new Error(`${source} must be apart from the application's own folder`);
+    const paths = this.layout.databases.map(one => pathIn(this.path, one));
+    const missing = paths.find(path => !statOf(join(source, textOfPath(path)))?.size);
+    if (missing !== undefined)
+      throw new Error(`${source} lacks ${textOfPath(missing)}, so it would erase that database`);
+    if (fs.readdirSync(source).length === 0)
+      throw new Error(`${source} is empty, so it would erase the data`);
+  }
+
+  /** The application begins on the user's empty folders and ignored files. */
+  async #writeFirst(stored: StoredPages, cluster: number): Promise<void> {
+    const { path, copy } = this;
+    removePlaceholder(path);
+    fs.mkdirSync(path, { recursive: true });
+    if ((await this.#contents()).hasData) throw new Error(`something else has written ${path}`);
+    await this.#moveIgnored(copy.root, path);
+    await copy.remove();
+    const folders = foldersOf(path, this.layout.isIgnored);
+    this.record.write({ cluster, isFolder: true, isOwn: true, folders });
+    this.written = { stored, tree: new Tree() };
+    this.mark = null;
+  }
+
+  #contents() {
+    return paced(contentsOf(this.path, this.layout.isIgnored));
+  }
+
+  async #moveIgnored(from: string, to: string): Promise<void> {
+    if (this.layout.ignoresAny) await paced(moveIgnored(from, to, this.layout.isIgnored));
+  }
+
+  /** Leaves nothing at the path. */
+  async #free(): Promise<void> {
+    removePlaceholder(this.path);
+    await this.#moveIgnored(this.path, this.copy.root);
+    await paced(removeEmpty(this.path));
+  }
+}
+
+/** Gives the read-only folders their modes. The launcher could not have changed its copy with them. */
+function lockFolders(root: string, tree: Tree): void {
+  const entries = tree.items.values().map(({ entry }) => entry);
+  for (const entry of entries)
+    if (
+      entry.kind === 'folder' &&
+      entry.paths[0] !== '' &&
+      (entry.mode & OWNER_BITS) !== OWNER_BITS
+    )
+      fs.chmodSync(locate(root, entry.paths[0]!), entry.mode);
+}

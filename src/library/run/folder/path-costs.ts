@@ -1,0 +1,48 @@
+// Counts the batches and bytes of each file, so that the status can name a log or a cache that turns each page into a write.
+
+import { type Path, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
+import type { PathCost } from '../launcher/site.ts';
+
+const WINDOW_MS = 30_000;
+const PATHS_MAX = 1000;
+const SHOWN = 5;
+
+type Costs = Map<Path, Omit<PathCost, 'path'>>;
+
+export class PathCosts {
+  /** The previous window, and the present one. */
+  #windows: [Costs, Costs] = [new Map(), new Map()];
+  #endsAt = 0;
+
+  add(path: Path, bytes: number): void {
+    const [, costs] = this.#current();
+    // Uploads come once each, and must not keep a later log out.
+    if (costs.size >= PATHS_MAX && !costs.has(path)) {
+      const least = costs.entries().find(([, { batches }]) => batches === 1);
+      if (least === undefined) return;
+      costs.delete(least[0]);
+    }
+    addTo(costs, path, { batches: 1, bytes });
+  }
+
+  get costliest(): PathCost[] {
+    const sums: Costs = new Map();
+    for (const costs of this.#current()) for (const cost of costs) addTo(sums, ...cost);
+    const sorted = [...sums].sort(([, a], [, b]) => b.batches - a.batches || b.bytes - a.bytes);
+    return sorted.slice(0, SHOWN).map(([path, cost]) => ({ path: textOfPath(path), ...cost }));
+  }
+
+  #current(): [Costs, Costs] {
+    const lateMs = performance.now() - this.#endsAt;
+    if (lateMs >= 0) {
+      this.#windows = [lateMs < WINDOW_MS ? this.#windows[1] : new Map(), new Map()];
+      this.#endsAt = performance.now() + WINDOW_MS;
+    }
+    return this.#windows;
+  }
+}
+
+function addTo(costs: Costs, path: Path, { batches, bytes }: Omit<PathCost, 'path'>): void {
+  const before = costs.get(path) ?? { batches: 0, bytes: 0 };
+  costs.set(path, { batches: before.batches + batches, bytes: before.bytes + bytes });
+}

@@ -1,0 +1,58 @@
+// Reads a folder on which no application runs as one batch: the first data of a cluster, or a replacement.
+
+import type { Log } from '../../../core/base/log.ts';
+import type { FileEntry } from '../../sqlite/import-export/folder-entries.ts';
+import { accessIn, statAt } from '../copy/disk.ts';
+import { newsAfter } from '../copy/ready-copy.ts';
+import { paced } from '../copy/steps.ts';
+import { Tree } from '../copy/tree.ts';
+import { ALL_ENDS } from '../file/sqlite-files.ts';
+import type { StoredPages } from '../launcher/site.ts';
+import { writerIn } from '../process/open-files.ts';
+import type { Part } from '../state/page-writer.ts';
+import { FolderReader } from './folder-reader.ts';
+import { type Layout, pathIn } from './layout.ts';
+import { systemQueueSize } from './watcher.ts';
+
+export interface FolderSource {
+  readonly layout: Layout;
+  readonly source: string;
+  readonly stored: StoredPages;
+  /** Rule 29: the cluster's single file takes the place of the folder's first database. */
+  readonly keepsDatabase: boolean;
+  readonly log: Log;
+}
+
+/** The folder stays as it is. A file that the cluster has at the same path sends only the blocks that differ. */
+export async function* readFolder(given: FolderSource): AsyncGenerator<Part, void> {
+  const { layout, source, stored, log } = given;
+  const { isIgnored } = layout;
+  const writer = writerIn(source, file => isIgnored(pathIn(source, file)));
+  if (writer !== undefined)
+    throw new Error(
+      `process ${writer.pid} has ${writer.path} open, and its later writes would be lost. Stop it first`,
+    );
+  const [entries] = stored.batch === 0 ? [new Map()] : await paced(newsAfter(0, () => stored));
+  const tree = new Tree();
+  if (stored.isFolder) for (const [id, entry] of entries) tree.set(id, entry);
+  const reader = new FolderReader({
+    ...{ root: source, tree, isIgnored, log, queueSize: systemQueueSize() },
+    ...{ readBlocks: stored.stagedBlocks, onlyAppends: () => false, suspend() {}, onCost() {} },
+    onChanged(round) {
+      // A hard link of the cluster that the folder lacks takes a second round.
+      if (round > 1) throw new Error(`a program writes to ${source}. Stop it first`);
+    },
+  });
+  try {
+    if (stored.batch > 0 && !stored.isFolder) {
+      const path = pathIn(layout.path, layout.databases[0]!);
+      const access = stored.access ?? { ...accessIn(statAt(source, '')!), mode: 0o600 };
+      const file: FileEntry = entries.get(0);
+      reader.batch.set(0, { ...file, paths: [path], ...access, mtimeMs: Date.now() });
+      if (given.keepsDatabase) reader.databases.reserve(path, ALL_ENDS);
+    }
+    yield* reader.take();
+  } finally {
+    await reader.close();
+  }
+}

@@ -1,0 +1,167 @@
+// Rule 22: looks at the paths that have had an event, and changes the next batch to what is there now. An event only says
+// where to look. A renamed file is recognized by its inode, and keeps its blocks.
+
+import type { BigIntStats } from 'node:fs';
+import {
+  type Entry,
+  type FileEntry,
+  type Path,
+  parentOf,
+} from '../../sqlite/import-export/folder-entries.ts';
+import { accessIn, listAt, statAt, targetAt } from '../copy/disk.ts';
+import { hasStamp, type Item, inodeOf } from '../copy/tree.ts';
+import { BLOCK_BYTES, type FileReader, type ReadSteps } from './file-reader.ts';
+import type { NextBatch } from './next-batch.ts';
+import type { Change, Watcher } from './watcher.ts';
+
+/** The coarsest clock of a file system. A write in the same tick as an earlier one leaves the file's times as they are. */
+const TICK_MS = 2000;
+
+/** The files that only SQLite may open (rule 7). */
+export interface Reserved {
+  has(path: Path): boolean;
+  /** Throws if the file is one of them under another name. */
+  checkIsOther(path: Path, inode: bigint): void;
+}
+
+export interface SurveyorParts {
+  readonly root: string;
+  readonly batch: NextBatch;
+  readonly watcher: Watcher;
+  readonly files: FileReader;
+  readonly reserved: Reserved;
+  isIgnored(path: Path): boolean;
+}
+
+export class Surveyor {
+  /** The last time by which every change had been read. */
+  quietAtMs = Date.now();
+  readonly #parts: SurveyorParts;
+  readonly #byInode = new Map<bigint, Item>();
+  readonly #readInRound = new Set<Item>();
+
+  constructor(parts: SurveyorParts) {
+    this.#parts = parts;
+    for (const item of parts.batch.tree.items.values())
+      if (item.entry.kind === 'file' && item.inode !== null) this.#byInode.set(item.inode, item);
+  }
+
+  /** Whether any write after `timeNs` has either changed the file's times or been read. */
+  isOld(timeNs: bigint): boolean {
+    return Number(timeNs / 1_000_000n) < this.quietAtMs - TICK_MS;
+  }
+
+  *readChanged(scans: boolean): ReadSteps {
+    const { batch, watcher } = this.#parts;
+    this.#readInRound.clear();
+    const dirty = watcher.takeDirty();
+    yield* this.#examine('', scans ? 'listed' : 'changed');
+    for (const [path, change] of dirty)
+      if (batch.tree.at(parentOf(path))?.entry.kind === 'folder')
+        yield* this.#examine(path, change);
+  }
+
+  /** Gives the path to the file with this inode. If the inode was used again instead, all its blocks will differ. */
+  fileFor(path: Path, stat: BigIntStats): Item {
+    const { batch } = this.#parts;
+    const [inode, present] = [inodeOf(stat), batch.tree.at(path)];
+    // A tree that was made from the rows has no inodes.
+    const unseen = present?.inode === null && present.entry.kind === 'file' ? present : undefined;
+    let item = this.#byInode.get(inode) ?? unseen;
+    if (item !== present) this.unname(path);
+    if (item === undefined) {
+      const content = { size: 0, block: BLOCK_BYTES, mtimeMs: Number(stat.mtimeMs) };
+      item = batch.add({ kind: 'file', paths: [path], ...accessIn(stat), ...content });
+    } else if (item !== present) {
+      // The new name of a rename can be seen before the event of the old one is queued.
+      if (item.entry.paths.length >= stat.nlink)
+        for (const old of item.entry.paths) if (!this.#hasInode(old, inode)) this.unname(old);
+      batch.set(item.id, { ...(item.entry as FileEntry), paths: [...item.entry.paths, path] });
+    }
+    item.inode = inode;
+    this.#byInode.set(inode, item);
+    return item;
+  }
+
+  /** Takes the path out of the tree, and a folder's contents too. */
+  unname(path: Path): void {
+    const { batch, watcher } = this.#parts;
+    const item = batch.tree.at(path);
+    if (item === undefined) return;
+    if (item.entry.kind === 'folder') {
+      for (const child of [...batch.tree.childrenOf(path).keys()]) this.unname(child);
+      watcher.retire(path);
+    }
+    const paths = item.entry.paths.filter(one => one !== path);
+    // A write under this name has changed the file's other names too.
+    if (paths.length > 0 && !this.#readInRound.has(item)) watcher.mark(paths[0]!, 'changed');
+    batch.set(item.id, { ...item.entry, paths });
+  }
+
+  forget(item: Item): void {
+    if (item.inode !== null && this.#byInode.get(item.inode) === item)
+      this.#byInode.delete(item.inode);
+  }
+
+  #hasInode(path: Path, inode: bigint): boolean {
+    const stat = statAt(this.#parts.root, path);
+    return stat !== null && inodeOf(stat) === inode;
+  }
+
+  *#examine(path: Path, why: Change | 'listed'): ReadSteps {
+    const { root, reserved, files, isIgnored } = this.#parts;
+    if (reserved.has(path)) return;
+    yield;
+    const stat = statAt(root, path);
+    if (stat?.isDirectory()) return yield* this.#examineFolder(path, stat, why);
+    if (path === '') throw replacedError(root);
+    if (stat === null || isIgnored(path)) return this.unname(path);
+    if (stat.isFile()) {
+      reserved.checkIsOther(path, inodeOf(stat));
+      const item = this.fileFor(path, stat);
+      if (why === 'listed' && hasStamp(item, stat) && this.isOld(stat.ctimeNs)) return;
+      if (yield* files.read(path, item)) this.#readInRound.add(item);
+      return;
+    }
+    const target = stat.isSymbolicLink() ? targetAt(root, path) : null;
+    // Sockets, pipes and devices hold no data.
+    if (target === null) this.unname(path);
+    else this.#name(path, { kind: 'link', paths: [path], target });
+  }
+
+  /** An ignored folder stays as an empty one, because applications expect their folders. */
+  *#examineFolder(path: Path, stat: BigIntStats, why: Change | 'listed'): ReadSteps {
+    const { root, batch, watcher, isIgnored } = this.#parts;
+    if (isIgnored(parentOf(path))) return this.unname(path);
+    const item = this.#name(path, { kind: 'folder', paths: [path], ...accessIn(stat) });
+    const hasSameInode = item.inode === inodeOf(stat);
+    if (path === '' && item.inode !== null && !hasSameInode) throw replacedError(root);
+    item.inode = inodeOf(stat);
+    // Inodes are used again at once, so only its birth shows that it is still the folder that is watched.
+    const isSame = why === 'changed' || (stat.birthtimeNs > 0n && this.isOld(stat.birthtimeNs));
+    const isKnown = hasSameInode && isSame && (watcher.has(path) || !watcher.hasEvents);
+    if (isKnown && why !== 'listed') return;
+    const known = [...batch.tree.childrenOf(path).keys()];
+    if (isIgnored(path)) {
+      for (const child of known) this.unname(child);
+      return;
+    }
+    watcher.watch(path);
+    for (const child of new Set([...listAt(root, path), ...known]))
+      yield* this.#examine(child, 'listed');
+  }
+
+  #name(path: Path, entry: Entry): Item {
+    const { batch } = this.#parts;
+    const present = batch.tree.at(path);
+    if (present?.entry.kind === entry.kind) return batch.set(present.id, entry);
+    this.unname(path);
+    return batch.add(entry);
+  }
+}
+
+function replacedError(root: string): Error {
+  return new Error(
+    `${root} itself was moved, deleted or replaced. The cluster keeps its own copy. To load another folder, use \`kontiki replace\``,
+  );
+}

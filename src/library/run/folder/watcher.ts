@@ -1,0 +1,127 @@
+// Rules 22 and 23: learns which paths of a folder have changed. Linux queues an inotify event inside the system call that
+// makes the change, so the event is in the queue before the application can write an answer.
+//
+// libuv drops the kernel's notice of an overflow. But it empties the queue in one turn of the event loop, and a queue that
+// has overflowed was full. So a turn with fewer events than the queue holds has lost none. Nothing else in this thread may
+// use fs.watch(), and no watcher is closed without a scan, because the events of either would not be counted.
+
+import * as fs from 'node:fs';
+import { hasCode } from '../../../core/base/files.ts';
+import { childOf, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
+
+const QUEUE_SETTING = '/proc/sys/fs/inotify/max_queued_events';
+const RETIRED_MAX = 4096;
+const CHANGES = { rename: 'renamed', change: 'changed' } as const;
+
+/** `renamed` if a name may have been created, removed or moved. */
+export type Change = 'renamed' | 'changed';
+
+export interface WatcherParts {
+  readonly root: string;
+  /** The number of events that the system queues. Null if it has no such queue, so that each answer needs a scan. */
+  readonly queueSize: number | null;
+  matters(path: Path, change: Change): boolean;
+}
+
+export function systemQueueSize(): number | null {
+  return fs.existsSync(QUEUE_SETTING) ? Number(fs.readFileSync(QUEUE_SETTING, 'latin1')) : null;
+}
+
+export class Watcher {
+  /** Events may be missing, so the whole folder must be watched and scanned again. */
+  isBlind = false;
+  #dirty = new Map<Path, Change>();
+  readonly #parts: WatcherParts;
+  readonly #watchers = new Map<Path, fs.FSWatcher>();
+  readonly #retired = new Set<fs.FSWatcher>();
+  #eventsInTurn = 0;
+  #barrier: Promise<void> | null = null;
+
+  constructor(parts: WatcherParts) {
+    this.#parts = parts;
+  }
+
+  get hasEvents(): boolean {
+    return this.#parts.queueSize !== null;
+  }
+
+  get isQuiet(): boolean {
+    return this.#dirty.size === 0 && !this.isBlind;
+  }
+
+  mark(path: Path, change: Change): void {
+    if (this.#dirty.get(path) !== 'renamed') this.#dirty.set(path, change);
+  }
+
+  /** A folder comes before its contents. */
+  takeDirty(): [Path, Change][] {
+    const dirty = [...this.#dirty].sort(([a], [b]) => (a < b ? -1 : 1));
+    this.#dirty = new Map();
+    return dirty;
+  }
+
+  /** Resolves once the event of every change before the call has arrived: a whole poll phase lies between two immediates. */
+  barrier(): Promise<void> {
+    this.#barrier ??= new Promise(resolve =>
+      setImmediate(() => {
+        this.#barrier = null;
+        setImmediate(resolve);
+      }),
+    );
+    return this.#barrier;
+  }
+
+  has(folder: Path): boolean {
+    return this.#watchers.has(folder);
+  }
+
+  /** Call it before the folder is listed. If the folder has gone, its parent reports that. */
+  watch(folder: Path): void {
+    if (!this.hasEvents) return;
+    const { root, matters } = this.#parts;
+    this.retire(folder);
+    try {
+      const watcher = fs.watch(locate(root, folder), { encoding: 'latin1' }, (type, name) => {
+        this.#count();
+        if (this.#retired.has(watcher)) return;
+        const [path, change] = [childOf(folder, name!), CHANGES[type]];
+        if (this.#dirty.get(path) !== change && matters(path, change)) this.mark(path, change);
+      });
+      watcher.on('error', () => (this.isBlind = true));
+      this.#watchers.set(folder, watcher);
+    } catch (error) {
+      if (folder !== '' && hasCode(error, 'ENOENT', 'ENOTDIR')) return;
+      if (!hasCode(error, 'ENOSPC', 'EMFILE')) throw error;
+      const setting = error.code === 'ENOSPC' ? 'max_user_watches' : 'max_user_instances';
+      throw new Error(
+        `the launcher can't watch more than ${this.#watchers.size} folders of ${root}. Raise the setting fs.inotify.${setting} of the machine with sysctl, or give folders that may be lost to --ignore`,
+      );
+    }
+  }
+
+  /** Its events are still counted. */
+  retire(folder: Path): void {
+    const watcher = this.#watchers.get(folder);
+    if (watcher === undefined) return;
+    this.#watchers.delete(folder);
+    if (this.#retired.add(watcher).size > RETIRED_MAX) this.isBlind = true;
+  }
+
+  /** The caller must then watch and scan everything. */
+  async reset(): Promise<void> {
+    this.close();
+    await this.barrier();
+    this.isBlind = false;
+  }
+
+  close(): void {
+    for (const watcher of [...this.#watchers.values(), ...this.#retired]) watcher.close();
+    this.#watchers.clear();
+    this.#retired.clear();
+  }
+
+  #count(): void {
+    if (this.#eventsInTurn++ === 0) setImmediate(() => (this.#eventsInTurn = 0));
+    if (this.#eventsInTurn >= this.#parts.queueSize!) this.isBlind = true;
+  }
+}

@@ -1,0 +1,32 @@
+// Gives the launcher's machine a view of the data in the local state.
+
+import { FORMATS, LAST_NUMBER, type Pointer } from '../../sqlite/import-export/page-tables.ts';
+import type { RunState } from '../state/run-state.ts';
+import type { StoredPages } from './site.ts';
+
+/** Its reads throw once the signal is aborted. */
+export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSignal): StoredPages {
+  const { batch, pageSize, pageCount } = pointer;
+  const [{ access }, isFolder] = [state.roster, pointer.format === FORMATS.folder];
+  // 0.12 leaves the batch of a row that it overwrites. A state with `access` is from after its last write.
+  const mayMissRows = batch > 0 && !isFolder && access === undefined;
+  const open = (): RunState => {
+    signal?.throwIfAborted();
+    return state;
+  };
+  const checkIsCurrent = (): void => {
+    if (open().pointer.batch !== batch) throw new Error('another node has changed the data');
+  };
+  return {
+    ...{ batch, pageSize, pageCount, isFolder, access, checkIsCurrent },
+    generation: mayMissRows ? null : state.outages,
+    chunk(first) {
+      checkIsCurrent();
+      return state.chunk(batch, { id: 0, pageSize, pageCount }, first);
+    },
+    blocks: (file, first) => open().chunk(batch, file, first),
+    stagedBlocks: (file, first) => open().chunk(LAST_NUMBER, file, first),
+    rowsAfter: key => open().rowsAfter(batch, key),
+    entriesAfter: key => open().entriesAfter(batch, key),
+  };
+}

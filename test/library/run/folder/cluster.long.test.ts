@@ -1,0 +1,176 @@
+// `kontiki run --dir` in real processes.
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { describe, expect, test } from 'vitest';
+import { kontiki, Launchers, type Member, type Start, until } from '../launchers.ts';
+
+const dirOf = ({ folder }: Member) => join(folder, 'app');
+const withDir = (member: Member): Start => ({
+  ...{ dir: dirOf(member), file: join(dirOf(member), 'data.db'), dataDir: null },
+});
+/** Runs in the application, in which `at` gives a path of its folder. */
+const inApplication = (member: Member, code: string) =>
+  member.call('eval', `const at = name => process.env.DATA + '/' + name; ${code}`);
+const read = (member: Member, name: string) =>
+  inApplication(
+    member,
+    `return fs.existsSync(at('${name}')) && fs.readFileSync(at('${name}'), 'utf8')`,
+  );
+
+function put(folder: string, files: Record<string, string>): void {
+  for (const [name, text] of Object.entries(files)) {
+    fs.mkdirSync(join(folder, name, '..'), { recursive: true });
+    fs.writeFileSync(join(folder, name), text);
+  }
+}
+
+describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180_000 }, () => {
+  test('begins with one folder, and keeps it through a failover, an export, a replacement and a restore', async () => {
+    await using cluster = await Launchers.create(3, member => ({
+      ...withDir(member),
+      env: { KONTIKI_BACKUP: join(cluster.folder, 'backups') },
+    }));
+    const backups = join(cluster.folder, 'backups');
+    fs.mkdirSync(backups);
+    put(dirOf(cluster.members[1]!), { key: 'secret', 'uploads/old': 'old' });
+    await cluster.startAll();
+    const first = await cluster.active();
+    await first.call('add', 'a');
+    await inApplication(
+      first,
+      `fs.renameSync(at('uploads'), at('media')); fs.writeFileSync(at('media/new'), 'new')`,
+    );
+    const [standby] = cluster.others(first);
+    // Rule 28.
+    await until(
+      () => fs.existsSync(join(dirOf(standby), 'key')),
+      () => standby.log,
+    );
+    expect(() => fs.writeFileSync(join(dirOf(standby), 'key'), '')).toThrow('EISDIR');
+    await first.stop('SIGKILL');
+    const second = await cluster.active();
+    const state = async () => [
+      await second.call('get', 'a'),
+      ...(await Promise.all(
+        ['key', 'media/old', 'media/new', 'uploads/old'].map(name => read(second, name)),
+      )),
+    ];
+    const right = [1, 'secret', 'old', 'new', false];
+    expect(await state()).toEqual(right);
+    expect((await second.admin(['sql', 'SELECT value FROM counters'])).out).toContain('1');
+
+    const [time, exported] = [new Date().toISOString(), join(cluster.folder, 'exported')];
+    await second.call('add', 'a');
+    await inApplication(second, `fs.rmSync(at('media'), { recursive: true })`);
+    let last = '';
+    const exports = async () =>
+      (last = (await kontiki(['backup', 'export', backups, time, exported])).out).includes('wrote');
+    await until(exports, () => last);
+    expect((await second.admin(['replace', join(exported, 'data.db')])).out).toContain(
+      'is a whole folder',
+    );
+    const { out } = await second.admin(['replace', exported, '--output', 'json']);
+    expect(await state()).toEqual(right);
+    expect(fs.readdirSync(JSON.parse(out).previous).sort()).toEqual(['data.db', 'key']);
+
+    await cluster.stopAll();
+    for (const member of cluster.members)
+      for (const end of ['', '.kontiki']) fs.rmSync(dirOf(member) + end, { recursive: true });
+    await cluster.startAll();
+    expect(await state()).toEqual(right);
+  });
+
+  test('rule 29: a cluster with a single file gains the folder of the node that the operator names', async () => {
+    await using cluster = await Launchers.start(3, () => ({ dataDir: null }));
+    const source = await cluster.active();
+    const [one, two] = cluster.others(source);
+    await source.call('add', 'a');
+    await one.stop();
+    expect([await one.start(withDir(one)).exited, one.log]).toEqual([
+      1,
+      expect.stringContaining('--files-from'),
+    ]);
+    for (const member of [one, two, source]) {
+      await member.stop();
+      put(dirOf(member), { upload: member.name, 'data.db': 'stale' });
+      await member.start({ ...withDir(member), flags: ['--files-from', source.name] }).ready();
+      await member.call('add', 'a');
+    }
+    await one.logs("is not the cluster's data");
+    await source.stop('SIGKILL');
+    expect([await (await cluster.active()).call('get', 'a'), await read(one, 'upload')]).toEqual([
+      4,
+      source.name,
+    ]);
+    const dataDir = `${dirOf(source)}.kontiki/node`;
+    expect([await source.start({ dataDir }).exited, source.log]).toEqual([
+      1,
+      expect.stringContaining('Start this node with --dir'),
+    ]);
+  });
+
+  test('rules 16 and 27: a cluster of one follows a restore by the application, and adopts changes after its stop', async () => {
+    await using cluster = await Launchers.start(1, withDir);
+    const [member] = cluster.members as [Member];
+    await member.call('add', 'a');
+    await inApplication(
+      member,
+      `db.exec("VACUUM INTO '" + at('backup') + "'");
+      db.exec("UPDATE counters SET value = 50");
+      fs.mkdirSync(at('old'));
+      for (const end of ['', '-shm', '-wal']) fs.renameSync(at('data.db' + end), at('old/data.db' + end));
+      fs.renameSync(at('backup'), at('data.db'));
+      db.close();
+      db.open();
+      db.exec('PRAGMA journal_mode = WAL')`,
+    );
+    const isFollowed = async () => {
+      await member.call('add', 'polls');
+      return fs.readdirSync(`/proc/${member.process.pid}/fd`).some(fd => {
+        try {
+          return (
+            fs.readlinkSync(`/proc/${member.process.pid}/fd/${fd}`) ===
+            join(dirOf(member), 'data.db-shm')
+          );
+        } catch {
+          return false;
+        }
+      });
+    };
+    expect(await member.call('add', 'a')).toBe(2);
+    await until(isFollowed, () => member.log);
+    expect([await member.call('add', 'a'), cluster.starts.length]).toEqual([3, 1]);
+    await member.stop('SIGKILL');
+    expect(await (await member.start().ready()).call('get', 'a')).toBe(3);
+
+    await member.stop();
+    {
+      using db = new DatabaseSync(join(dirOf(member), 'data.db'));
+      db.exec("UPDATE counters SET value = value + 10 WHERE name = 'a'");
+    }
+    put(dirOf(member), { theme: 'dark' });
+    await member.start().ready();
+    expect([await member.call('get', 'a'), await read(member, 'theme')]).toEqual([13, 'dark']);
+  });
+
+  test('rule 24: refuses a database outside the folder unless it is ignored, and a file that is written through memory', async () => {
+    await using cluster = await Launchers.create(1, member => ({ ...withDir(member), file: null }));
+    const [member] = cluster.members as [Member];
+    const env = { DB: join(member.folder, 'outside.db') };
+    await member.start({ env }).logs(/outside\.db for writing, which is outside --dir/);
+    await member.stop();
+    await member.start({ env, flags: ['--ignore', env.DB] }).logs('is still empty');
+    const script = `import mmap, os, time
+file = os.open(os.environ['DATA'] + '/mapped', os.O_RDWR | os.O_CREAT)
+os.ftruncate(file, 10)
+memory = mmap.mmap(file, 10)
+time.sleep(60)`;
+    await inApplication(
+      member,
+      `process.getBuiltinModule('child_process').spawn('python3', ['-c', ${JSON.stringify(script)}])`,
+    );
+    await member.logs('mapped through a memory map');
+  });
+});

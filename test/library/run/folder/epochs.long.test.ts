@@ -1,0 +1,179 @@
+// Rules 20 and 28: two launchers' folders take turns on one real node, against a model of the folder. Starts fail, launchers
+// restart, and the standby's copy falls behind or is disturbed.
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { FolderAttachment } from '../../../../src/library/run/folder/folder-attachment.ts';
+import { layoutOf } from '../../../../src/library/run/folder/layout.ts';
+import { LocalFolder } from '../../../../src/library/run/folder/local-folder.ts';
+import { Dice } from '../../../support/dice.ts';
+import { IS_PROOF } from '../../../support/proof.ts';
+import { NEVER, oneNode, openGate } from './one-node.ts';
+import { describeFolder, stepsOf } from './steps.ts';
+
+async function world(ignored: string[] = []) {
+  const node = await oneNode();
+  const open = (name: string) =>
+    new LocalFolder(layoutOf({ dir: join(node.folder, name), files: [], ignored }, {}), () => {});
+  const folders = [open('one'), open('two')] as [LocalFolder, LocalFolder];
+  onTestFinished(() => {
+    for (const one of folders) one.close();
+  });
+  /** The test's own process stands for the application. */
+  async function start(folder: LocalFolder) {
+    const writer = await node.claim();
+    await folder.write(node.current(), 1);
+    writer.onBatch = batch => folder.reached(batch);
+    const attachment = new FolderAttachment(folder, () => {});
+    onTestFinished(() => attachment.close());
+    const group = {
+      processes: [process.pid],
+      whileSuspended: (work: () => Promise<void>) => work(),
+    };
+    const running = { group, signal: NEVER, log() {}, probe: async () => {}, lostLocks() {} };
+    let serves: Awaited<ReturnType<typeof openGate>> | undefined;
+    return {
+      writer,
+      serve: async () => (serves = await openGate(await attachment.attach(running), writer)),
+      async end() {
+        if (serves) await expect.poll(() => writer.isTidy, { interval: 2 }).toBe(true);
+        await attachment.close();
+        expect((await folder.find()).kind).toBe('own');
+        await folder.move('ready');
+        await folder.block(node.current().batch && 1);
+      },
+    };
+  }
+  return { ...node, folders, open, start };
+}
+
+describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 120_000 }, () => {
+  test.each([...Array(Number(process.env['SEEDS'] ?? (IS_PROOF ? 50 : 2))).keys()])(
+    'has the acknowledged state at each start, and nothing else: seed %i',
+    async seed => {
+      const dice = new Dice(seed);
+      const { folder, folders, open, start, current, rows } = await world();
+      const steps = stepsOf(seed, 5000, false);
+      const change = (root: string) => {
+        for (const { run } of steps.splice(0, dice.between(1, 30))) run(root, null as never);
+      };
+      let acknowledged: string[] = [];
+      let pathsMax = 0;
+      for (let epoch = 0; epoch < 20; epoch++) {
+        const [i, j] = dice.pick([
+          [0, 1],
+          [1, 0],
+        ]);
+        if (dice.chance(0.2)) {
+          folders[i].close();
+          folders[i] = open(i === 0 ? 'one' : 'two');
+        }
+        const [active, standby] = [folders[i], folders[j]];
+        const copy = join(active.folder, 'ready');
+        if (dice.chance(0.3) && fs.existsSync(copy)) change(copy);
+        const run = await start(active);
+        expect(describeFolder(active.path, { hasTimes: true })).toEqual(acknowledged);
+        change(active.path);
+        if (dice.chance(0.8)) {
+          const gate = await run.serve();
+          for (let batches = dice.between(1, 6); batches > 0; batches--) {
+            const follows = dice.chance(0.5) && standby.follow(current).catch(() => {});
+            change(active.path);
+            await Promise.all([gate.pass(), follows]);
+            pathsMax = Math.max(pathsMax, describeFolder(active.path).length);
+          }
+          acknowledged = describeFolder(active.path, { hasTimes: true });
+          change(active.path);
+        }
+        await run.end();
+      }
+      const kept = await folders[0].keep(current());
+      expect(describeFolder(kept, { hasTimes: true })).toEqual(acknowledged);
+      // The ids of deleted entries are used again.
+      expect(rows('number < 0')).toBeLessThan(2 * pathsMax + 10);
+      const other = join(folder, 'other');
+      fs.cpSync(kept, other, {
+        recursive: true,
+        filter: path => !path.includes('\ufffd'),
+        verbatimSymlinks: true,
+      });
+      change(other);
+      await (await start(folders[0])).end();
+      const writer = await (await start(folders[1])).writer;
+      await writer.write(folders[0].read(other, current()));
+      await start(folders[0]);
+      expect(describeFolder(folders[0].path)).toEqual(describeFolder(other));
+    },
+  );
+
+  test('sends no blocks for a rename, and reads only the new end of a file that is appended to', async () => {
+    const { folders, start, state, rows, current } = await world();
+    const { path } = folders[0];
+    const run = await start(folders[0]);
+    fs.mkdirSync(join(path, 'old'));
+    fs.writeFileSync(join(path, 'old/log'), Buffer.alloc(5 * 2 ** 20, 1));
+    const gate = await run.serve();
+    fs.renameSync(join(path, 'old'), join(path, 'new'));
+    await gate.pass();
+    expect(rows(`number > 0 AND batch = ${current().batch}`)).toBe(0);
+    const reads = vi.spyOn(state, 'chunk');
+    const readsFor = async (change: () => void) => {
+      reads.mockClear();
+      change();
+      await gate.pass();
+      return reads.mock.calls.length;
+    };
+    const appender = fs.openSync(join(path, 'new/log'), 'a');
+    expect(await readsFor(() => fs.writeSync(appender, 'line'))).toBeLessThan(4);
+    const patcher = fs.openSync(join(path, 'new/log'), 'r+');
+    const both = () => [fs.writeSync(patcher, 'patch', 2 ** 21), fs.writeSync(appender, 'line')];
+    expect(await readsFor(both)).toBeGreaterThan(19);
+    fs.closeSync(patcher);
+    const again = () => [
+      fs.ftruncateSync(appender),
+      fs.writeSync(appender, Buffer.alloc(6 * 2 ** 20, 2)),
+    ];
+    expect(await readsFor(again)).toBeGreaterThan(19);
+    fs.closeSync(appender);
+    expect(describeFolder(await folders[1].keep(current()))).toEqual(describeFolder(path));
+    expect(folders[0].costliestPaths()[0]).toMatchObject({ path: 'new/log', batches: 4 });
+  });
+
+  test('rule 30: the last batch has a write for which there was no event', async () => {
+    const { folder, folders, start, current } = await world();
+    const run = await start(folders[0]);
+    fs.writeFileSync(join(folders[0].path, 'file'), 'old');
+    fs.linkSync(join(folders[0].path, 'file'), join(folder, 'outside'));
+    const gate = await run.serve();
+    fs.writeFileSync(join(folder, 'outside'), 'new');
+    await gate.passLast();
+    expect(fs.readFileSync(join(await folders[1].keep(current()), 'file'), 'utf8')).toBe('new');
+  });
+
+  test("keeps ignored files on their machine, and the user's empty folders through a failed start", async () => {
+    const { folders, start, current } = await world(['logs', '**/*.tmp']);
+    const [one, two] = folders;
+    const namesIn = ({ path }: LocalFolder) => fs.readdirSync(path, { recursive: true }).sort();
+    for (const name of ['logs', 'uploads']) fs.mkdirSync(join(one.path, name), { recursive: true });
+    fs.writeFileSync(join(one.path, 'logs/first'), '');
+    const failed = await start(one);
+    fs.mkdirSync(join(one.path, 'made'));
+    fs.writeFileSync(join(one.path, 'uploads/half'), '');
+    await failed.end();
+    const run = await start(one);
+    expect(namesIn(one)).toEqual(['logs', 'logs/first', 'uploads']);
+    const gate = await run.serve();
+    const { batch } = current();
+    for (const name of ['logs/second', 'uploads/a.tmp']) fs.writeFileSync(join(one.path, name), '');
+    await gate.pass();
+    expect(current().batch).toBe(batch);
+    await run.end();
+    expect(fs.statSync(one.path).mode & 0o777).toBe(0o555);
+    await (await start(two)).end();
+    await start(two);
+    expect(namesIn(two)).toEqual(['logs', 'uploads']);
+    await start(one);
+    expect(namesIn(one)).toEqual(['logs', 'logs/first', 'logs/second', 'uploads', 'uploads/a.tmp']);
+  });
+});

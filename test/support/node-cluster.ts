@@ -1,11 +1,12 @@
 // The nodes that users embed, in virtual time: each with a disk of its own that outlives it, and that a
-// test may lose, and an address that a test may change.
+// test may lose, an address that a test may change, and an event loop that a test may freeze.
 
 import type { NodeId } from '../../src/core/raft/types.ts';
 import { storageOn } from '../../src/core/replica/system-storage.ts';
 import { memoryTransport } from '../../src/core/replica/system-transport.ts';
 import { MemoryDisk } from '../../src/core/storage/memory/disk.ts';
 import { MemoryNetwork } from '../../src/core/transport/memory.ts';
+import type { AnyStateMachine } from '../../src/library/node/interfaces/state-machine.ts';
 import {
   type OpenOptions,
   openNode,
@@ -13,7 +14,8 @@ import {
 } from '../../src/library/node/open/open-node.ts';
 import type { KontikiNode } from '../../src/library/node/runtime/node.ts';
 import { systemCalendar } from '../../src/shared/coordination/system-calendar.ts';
-import { seededRandom, VirtualClock } from './virtual-clock.ts';
+import { FreezableClock } from './freezable-clock.ts';
+import { runOn, seededRandom, VirtualClock } from './virtual-clock.ts';
 
 export class Counter {
   value = 0;
@@ -25,7 +27,7 @@ export class Counter {
 /** Snapshots come often, so that new members get theirs from one. */
 const SETTINGS = { heartbeatMs: 20, electionMs: 100, snapshotCount: 12, trailingEntries: 2 };
 
-export interface Start {
+export interface Start<M extends AnyStateMachine = Counter> {
   /** The ids in `peers`; the node itself and those started before it when left out. */
   readonly with?: readonly NodeId[];
   readonly join?: boolean;
@@ -33,50 +35,71 @@ export interface Start {
   /** Where the node lives from now on. */
   readonly address?: string;
   readonly clusterId?: number;
-  readonly options?: Partial<OpenOptions<Counter>>;
+  readonly options?: Partial<OpenOptions<M>>;
 }
 
-export class NodeCluster {
+interface Place extends Partial<Pick<NodeCluster, 'clock' | 'network'>> {
+  /** The time that a message takes. Default 1. */
+  readonly messageMs?: () => number;
+}
+
+/** For another state machine than Counter, override defaults(). */
+export class NodeCluster<M extends AnyStateMachine = Counter> {
   readonly clock: VirtualClock;
   readonly network: MemoryNetwork;
-  readonly nodes = new Map<NodeId, KontikiNode<Counter>>();
+  readonly nodes = new Map<NodeId, KontikiNode<M>>();
   /** Every line of every node, as `id level text`. */
   readonly log: string[] = [];
   surroundings: Partial<Surroundings> = {};
   readonly #disks = new Map<NodeId, MemoryDisk>();
   readonly #addresses = new Map<NodeId, string>();
+  readonly #clocks = new Map<NodeId, FreezableClock>();
   readonly #random: () => number;
 
   /** Other machines on the same network, when there is one already. */
-  constructor(beside?: Partial<Pick<NodeCluster, 'clock' | 'network'>>, seed = 7) {
+  constructor(beside?: Place, seed = 7) {
     this.#random = seededRandom(seed);
     this.clock = beside?.clock ?? new VirtualClock();
-    const schedule = (run: () => void) => void this.clock.after(1, run);
+    const schedule = (run: () => void) => void this.clock.after(beside?.messageMs?.() ?? 1, run);
     const now = () => this.clock.now();
     this.network = beside?.network ?? new MemoryNetwork({ schedule, encode: true, now });
   }
 
-  async start(id: NodeId, options: Start = {}): Promise<KontikiNode<Counter>> {
+  start(id: NodeId, options: Start<M> = {}): Promise<KontikiNode<M>> {
+    return this.run(this.launch(id, options), 40_000);
+  }
+
+  /** As start(), for a caller that lets the time pass itself. */
+  async launch(id: NodeId, options: Start<M> = {}): Promise<KontikiNode<M>> {
+    this.#clocks.set(id, new FreezableClock(this.clock));
     if (options.address !== undefined) this.#addresses.set(id, options.address);
     const ids = options.with ?? [...new Set([...this.#disks.keys(), id])];
     const { join = false, rejoin = false, clusterId = 1 } = options;
     const settings = { ...this.settings(id, ids), join, rejoin, clusterId };
-    const opening = this.open(
-      { ...settings, ...SETTINGS, machine: new Counter(), ...options.options },
+    const node = await this.open(
+      { ...settings, ...this.defaults(id), ...options.options },
       {
-        clock: this.clock,
+        clock: this.clockOf(id),
         random: this.#random,
         createCalendar: systemCalendar,
         ...this.surroundings,
       },
     );
-    const node = await this.run(opening, 40_000);
     this.nodes.set(id, node);
     return node;
   }
 
+  protected defaults(_id: NodeId): Partial<OpenOptions<M>> & { readonly machine: M } {
+    return { ...SETTINGS, machine: new Counter() as AnyStateMachine as M };
+  }
+
+  /** The event loop of the node that was started last with this id. */
+  clockOf(id: NodeId): FreezableClock {
+    return this.#clocks.get(id)!;
+  }
+
   /** As createNode() does, but for time and chance. */
-  protected open(options: OpenOptions<Counter>, surroundings: Surroundings) {
+  protected open(options: OpenOptions<M>, surroundings: Surroundings) {
     return openNode(options, surroundings);
   }
 
@@ -137,7 +160,7 @@ export class NodeCluster {
   }
 
   /** Takes over a copy of another machine's disk. */
-  copyDisk(of: NodeCluster, id: NodeId): void {
+  copyDisk(of: NodeCluster<M>, id: NodeId): void {
     this.#disks.set(id, of.#disks.get(id)!.clone());
   }
 
@@ -151,31 +174,25 @@ export class NodeCluster {
     return this.#addresses.get(id) ?? `host-${id}:1`;
   }
 
-  node(id: NodeId): KontikiNode<Counter> {
+  node(id: NodeId): KontikiNode<M> {
     const node = this.nodes.get(id);
     if (node === undefined) throw new Error(`node ${id} does not run`);
     return node;
   }
 
-  async leader(): Promise<KontikiNode<Counter>> {
+  async leader(): Promise<KontikiNode<M>> {
     const find = () => [...this.nodes.values()].find(node => node.isLeader);
     await this.clock.until(() => find() !== undefined);
     return find()!;
   }
 
   /** Lets time pass until the promise settles. */
-  async run<T>(promise: Promise<T>, withinMs = 20_000): Promise<T> {
-    let isSettled = false;
-    const settled = () => {
-      isSettled = true;
-    };
-    promise.then(settled, settled);
-    await this.clock.until(() => isSettled, withinMs);
-    return promise;
+  run<T>(promise: Promise<T>, withinMs?: number): Promise<T> {
+    return runOn(this.clock, promise, withinMs);
   }
 
   /** Changes the members at the leader, and tries again while the cluster is busy with itself. */
-  async change(...changes: Parameters<KontikiNode<Counter>['changeMembership']>[0]): Promise<void> {
+  async change(...changes: Parameters<KontikiNode<M>['changeMembership']>[0]): Promise<void> {
     for (;;) {
       const leader = await this.leader();
       try {

@@ -2,13 +2,14 @@
 // killed, paused and restarted as users' machines are. Every wait is bounded; stop() leaves nothing
 // behind, and a failure prints the logs of all members.
 
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { StatusResponse } from '../../src/etcd/api/maintenance.ts';
 import { EtcdClient } from '../../src/etcd/client/client.ts';
 import { MemberProcess } from './process-member.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from './process-ports.ts';
 import { serverCommand } from './process-program.ts';
+import { Relay } from './process-relay.ts';
 import { until, WaitError } from './process-wait.ts';
 
 const READY_MS_MAX = 30_000;
@@ -23,6 +24,8 @@ export interface ClusterOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** Of the URLs of members. Default: http. */
   readonly peerScheme?: 'http' | 'https';
+  /** The members dial each other through `relays`. Closing one is like a name that leads to an old address. */
+  readonly hasRelays?: boolean;
   /** Where the members keep their data. Default: a temporary directory on a disk. */
   readonly directory?: string;
   /** Those for clients, then those for the other members. Default: free ones. */
@@ -35,6 +38,7 @@ export interface ClusterOptions {
 export class ProcessCluster implements AsyncDisposable {
   readonly directory: string;
   readonly members: readonly MemberProcess[];
+  readonly relays: readonly Relay[];
   readonly #nodeFlags: (member: number) => readonly string[];
   readonly #ownsDirectory: boolean;
   readonly #probe: EtcdClient;
@@ -42,10 +46,12 @@ export class ProcessCluster implements AsyncDisposable {
   private constructor(
     directory: string,
     members: readonly MemberProcess[],
+    relays: readonly Relay[],
     options: ClusterOptions,
   ) {
     this.directory = directory;
     this.members = members;
+    this.relays = relays;
     this.#nodeFlags = options.nodeFlags ?? (() => []);
     this.#ownsDirectory = options.directory === undefined;
     this.#probe = new EtcdClient({ endpoints: this.endpoints, deadlineMs: STATUS_MS });
@@ -75,7 +81,11 @@ export class ProcessCluster implements AsyncDisposable {
     const url = (port: number) => `http://127.0.0.1:${port}`;
     const names = Array.from({ length: size }, (_, i) => `n${i + 1}`);
     const { peerScheme = 'http' } = options;
-    const peerUrls = names.map((_, i) => `${peerScheme}://127.0.0.1:${ports[size + i]}`);
+    const listens = names.map((_, i) => `127.0.0.1:${ports[size + i]}`);
+    const relays = options.hasRelays ? await Promise.all(listens.map(one => Relay.to(one))) : [];
+    const secretFile = join(directory, 'secret');
+    if (options.hasRelays) writeFileSync(secretFile, 'the secret of this test cluster');
+    const peerUrls = listens.map((one, i) => `${peerScheme}://${relays[i]?.endpoint ?? one}`);
     const initialCluster = names.map((name, i) => `${name}=${peerUrls[i]}`).join(',');
     const members = names.map((name, i) => {
       const flags = {
@@ -86,11 +96,15 @@ export class ProcessCluster implements AsyncDisposable {
         initialCluster,
         token: `test-${ports[0]}`,
       };
-      const extraFlags = options.flags ?? [];
+      const behindRelay = [
+        `--listen-peer-urls=${peerScheme}://${listens[i]}`,
+        `--peer-secret-file=${secretFile}`,
+      ];
+      const extraFlags = [...(options.hasRelays ? behindRelay : []), ...(options.flags ?? [])];
       const environment = options.environment ?? {};
       return new MemberProcess({ command, flags, extraFlags, environment }, directory);
     });
-    return new ProcessCluster(directory, members, options);
+    return new ProcessCluster(directory, members, relays, options);
   }
 
   /** host:port of every member. */
@@ -190,6 +204,7 @@ export class ProcessCluster implements AsyncDisposable {
   /** Ends all processes and removes all their files. */
   async stop(): Promise<void> {
     this.#probe.close();
+    for (const relay of this.relays) relay.close();
     await this.killAll();
     if (this.#ownsDirectory) removeDirectory(this.directory);
   }

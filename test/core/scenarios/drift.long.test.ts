@@ -20,7 +20,7 @@ class Service extends NodeCluster {
   /** Node 3 adds `extra` to one answer in the first moments of the cluster. */
   static async begin(extra: number, commandsAfter: number): Promise<Service> {
     const service = new Service();
-    await service.launch(ALL, id => counter(id === 3 ? extra : 0));
+    await service.startAll(ALL, id => counter(id === 3 ? extra : 0));
     const leader = await service.leader();
     await service.run(leader.propose(ODD_STEP));
     for (let i = 0; i < commandsAfter; i++) await service.run(leader.propose(1));
@@ -28,7 +28,7 @@ class Service extends NodeCluster {
     return service;
   }
 
-  async launch(
+  async startAll(
     ids: number[],
     machine: (id: number) => Counter,
     more: Start['options'] = {},
@@ -59,7 +59,7 @@ describe.each([
     const service = await Service.begin(1, commandsAfter);
     await service.stop(...ids);
     // The replay agrees with the others: only the kept answer can tell.
-    await service.launch(ids, () => counter(0));
+    await service.startAll(ids, () => counter(0));
     expect(await service.stopped()).toEqual([3]);
     expect(service.log.join('\n')).toContain('1 error node 3 answered the command at index 3');
   });
@@ -68,7 +68,7 @@ describe.each([
     const service = await Service.begin(1, commandsAfter);
     await service.clock.advance(1000);
     for (const id of ALL) await service.run(service.node(id).kill());
-    await service.launch(ALL, () => counter(0, 2));
+    await service.startAll(ALL, () => counter(0, 2));
     expect(await service.stopped()).toEqual([3]);
   });
 });
@@ -76,7 +76,7 @@ describe.each([
 test.each(['close', 'kill'] as const)('a replay after %s() may answer in a new way', async end => {
   const service = await Service.begin(0, 2);
   await service.run(service.node(3)[end]());
-  await service.launch([3], () => counter(1));
+  await service.startAll([3], () => counter(1));
   await service.run(service.node(3).propose(1));
   expect(await service.stopped()).toEqual([]);
   expect(service.log.filter(line => line.includes(' error '))).toEqual([]);
@@ -86,7 +86,7 @@ test('a node that catches up is compared with the nodes that still run', async (
   const service = await Service.begin(0, 0);
   await service.stop(3);
   await service.run((await service.leader()).propose(ODD_STEP));
-  await service.launch([3], () => counter(1));
+  await service.startAll([3], () => counter(1));
   expect(await service.stopped()).toEqual([3]);
 });
 
@@ -114,24 +114,24 @@ describe('a node that catches up is not held to what earlier programs answered',
   test('with an empty disk, after apply() was mended on all', async () => {
     const service = await Service.begin(0, 0);
     await service.stop(...ALL);
-    await service.launch(ALL, () => counter(1), WHOLE_LOG);
+    await service.startAll(ALL, () => counter(1), WHOLE_LOG);
     expect(await service.stopped()).toEqual([]);
     await service.stop(3);
     service.wipe(3);
-    await service.launch([3], () => counter(1), { ...WHOLE_LOG, rejoin: true });
+    await service.startAll([3], () => counter(1), { ...WHOLE_LOG, rejoin: true });
     await service.run(service.node(3).ready);
     await expectPeace(service);
   });
 
   test('after it was away, and apply() was mended on all', async () => {
     const { service } = await missed();
-    await service.launch(ALL, () => counter(1), WHOLE_LOG);
+    await service.startAll(ALL, () => counter(1), WHOLE_LOG);
     await expectPeace(service);
   });
 
   test('after it was away, and all skip a command', async () => {
     const { service, index } = await missed();
-    await service.launch(ALL, () => counter(0), { ...WHOLE_LOG, skipCommands: [index] });
+    await service.startAll(ALL, () => counter(0), { ...WHOLE_LOG, skipCommands: [index] });
     await expectPeace(service);
   });
 });

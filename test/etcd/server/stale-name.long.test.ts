@@ -2,17 +2,17 @@
 
 import { expect, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';
-import { READY, RelayedMembers } from '../../support/relayed-members.ts';
+import { ProcessCluster } from '../../support/processes.ts';
 
 test('a restarted member becomes ready while its name leads nowhere', async () => {
-  await using cluster = await RelayedMembers.start();
+  await using cluster = await ProcessCluster.start({ hasRelays: true });
   const [other, , restarted] = cluster.members;
   cluster.relays[2]!.close();
   await restarted!.terminate();
   await using others = new EtcdClient({ endpoints: [other!.endpoint], deadlineMs: 30_000 });
   await others.put('written', 'while it was away');
   restarted!.spawn();
-  await restarted!.waitForOutput(READY, 60_000);
+  await restarted!.waitForOutput('ready to serve client requests', 60_000);
 
   await using client = new EtcdClient({ endpoints: [restarted!.endpoint], deadlineMs: 30_000 });
   await client.put('written', 'through it');

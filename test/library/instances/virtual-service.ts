@@ -9,7 +9,7 @@ import { openInstance } from '../../../src/library/instances/open/open-instance.
 import { UserState } from '../../../src/library/node/machine/user-state.ts';
 import type { KontikiNode } from '../../../src/library/node/runtime/node.ts';
 import { systemCalendar } from '../../../src/shared/coordination/system-calendar.ts';
-import { seededRandom, VirtualClock } from '../../support/virtual-clock.ts';
+import { runOn, seededRandom, VirtualClock } from '../../support/virtual-clock.ts';
 
 export class Sum {
   value = 0;
@@ -94,10 +94,7 @@ export class Service {
     return pause(this.clock, ms);
   }
 
-  async done<T>(work: Promise<T>): Promise<T> {
-    let isDone = false;
-    void Promise.allSettled([work]).then(() => void (isDone = true));
-    await this.clock.until(() => isDone, 60_000);
-    return work;
+  done<T>(work: Promise<T>): Promise<T> {
+    return runOn(this.clock, work, 60_000);
   }
 }

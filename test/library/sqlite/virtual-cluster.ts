@@ -4,7 +4,7 @@ import { onTestFinished } from 'vitest';
 import { DevCluster } from '../../../src/library/node/dev/dev-cluster.ts';
 import { systemSurroundings } from '../../../src/library/node/open/system-surroundings.ts';
 import { sqliteDatabase } from '../../../src/library/sqlite/index.ts';
-import { seededRandom, VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
+import { runOn, seededRandom, VirtualClock } from '../../support/virtual-clock.ts';
 import { openInVirtualThread, testMode } from '../../support/virtual-thread.ts';
 
 export async function virtualCluster(
@@ -29,12 +29,7 @@ export async function virtualCluster(
     schedule,
     ...(testMode.usesThread && { open: openInVirtualThread }),
   });
-  const run = async <T>(promise: Promise<T>): Promise<T> => {
-    let isSettled = false;
-    void Promise.allSettled([promise]).then(() => (isSettled = true));
-    await clock.until(() => isSettled, 100_000);
-    return promise;
-  };
+  const run = <T>(promise: Promise<T>) => runOn(clock, promise, 100_000);
   await run(cluster.start());
   onTestFinished(() => run(cluster.close()));
   return { clock, cluster, run };

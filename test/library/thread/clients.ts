@@ -29,8 +29,8 @@ export class Clients {
   }
 
   /** Makes one random call, unless the member's service is blocked. */
-  call({ node, service }: Member): void {
-    if (service.isBlocked) return;
+  call({ node, service, isWorkerBusy }: Member): void {
+    if (service.isFrozen) return;
     const dice = this.#dice;
     const item = ++this.#lastItem;
     const session = dice.pick(this.#sessions.slice(-3));
@@ -54,7 +54,7 @@ export class Clients {
       case 'read':
         return this.#track(this.#read(node));
       case 'query':
-        return checkQueries(node, service.isWorkerBusy);
+        return checkQueries(node, isWorkerBusy);
     }
   }
 

@@ -6,7 +6,7 @@ import { Dice } from '../../support/dice.ts';
 import { seedRange } from '../../support/proof.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 import { Clients, checkQueries } from './clients.ts';
-import { ELECTION_MS, type Member, ThreadedCluster } from './threaded-cluster.ts';
+import { ELECTION_MS, IDS, type Member, ThreadedCluster } from './threaded-cluster.ts';
 
 interface Stage {
   readonly dice: Dice;
@@ -44,22 +44,22 @@ const SCENARIOS: Record<string, (stage: Stage, member: Member) => Promise<void>>
       await load(5);
       if (crashes) member.node.driver.kill();
       await cluster.run(member.node.close());
-      if (crashes) member.disk.crash({ unsynced: 'random', random: dice.random });
+      if (crashes) cluster.disk(member.id).crash({ unsynced: 'random', random: dice.random });
       await load(dice.between(0, 25), others);
-      await cluster.start(member);
+      await cluster.start(member.id, { with: IDS });
       clients.retryAll(member.node);
     }
   },
   async 'a blocked service causes no election, and catches up'({ dice, cluster, load }, member) {
     const { term } = member.node.driver;
-    member.service.block();
+    member.service.freeze();
     await load(dice.between(40, 70));
-    assert.equal((await cluster.leader()).node.driver.term, term);
+    assert.equal((await cluster.leader()).driver.term, term);
     member.service.resume();
   },
   async 'a busy worker answers queries late'({ load }, member) {
     for (const isBusy of [true, false, true, false]) {
-      member.service.isWorkerBusy = isBusy;
+      member.isWorkerBusy = isBusy;
       checkQueries(member.node, isBusy);
       await load(3);
     }
@@ -80,7 +80,7 @@ async function play(seed: number, isDurable: boolean): Promise<void> {
   }
   const settle = async () => {
     await clock.until(() => clients.pending === 0);
-    const { node } = await cluster.leader();
+    const node = await cluster.leader();
     const items = await cluster.run(node.read(machine => [...machine.items]));
     const lists = () => members.map(({ node }) => node.localRead(machine => machine.items));
     await clock.until(() => lists().every(list => list.length >= items.length));
@@ -89,7 +89,7 @@ async function play(seed: number, isDurable: boolean): Promise<void> {
     return items;
   };
 
-  for (const member of members) await cluster.start(member);
+  for (const member of members) await cluster.start(member.id, { with: IDS });
   await cluster.run(Promise.all(members.map(({ node }) => node.ready)));
   await settle();
   const scenarios = Object.entries(SCENARIOS);
@@ -101,7 +101,7 @@ async function play(seed: number, isDurable: boolean): Promise<void> {
       await load(5);
       await scenario(
         { dice, cluster, clients, load },
-        dice.chance(0.3) ? await cluster.leader() : dice.pick(members),
+        dice.chance(0.3) ? members[(await cluster.leader()).id - 1]! : dice.pick(members),
       );
       await load(10);
       await settle();
@@ -111,7 +111,10 @@ async function play(seed: number, isDurable: boolean): Promise<void> {
   }
   clients.check(await settle());
   for (const { node } of members) await cluster.run(node.close());
-  assert.deepEqual(cluster.errors, []);
+  assert.deepEqual(
+    cluster.log.filter(line => /^\d+ error /.test(line)),
+    [],
+  );
 }
 
 describe.each([

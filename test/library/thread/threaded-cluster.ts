@@ -3,16 +3,13 @@
 // Messages between the threads are late, but in order, as on a MessagePort. Queries and the shared status overtake them,
 // and a call's answer overtakes those of earlier calls that wait for the machine's disk.
 
-import type { Clock } from '../../../src/core/base/clock.ts';
 import type { NodeId } from '../../../src/core/raft/types.ts';
-import { storageOn } from '../../../src/core/replica/system-storage.ts';
-import { memoryTransport } from '../../../src/core/replica/system-transport.ts';
-import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
-import { MemoryNetwork } from '../../../src/core/transport/memory.ts';
+import type { OpenOptions, Surroundings } from '../../../src/library/node/open/open-node.ts';
 import type { KontikiNode } from '../../../src/library/node/runtime/node.ts';
-import { systemCalendar } from '../../../src/shared/coordination/system-calendar.ts';
 import type { Dice } from '../../support/dice.ts';
+import type { FreezableClock } from '../../support/freezable-clock.ts';
 import { DurableList, List, ListDisk } from '../../support/list-machines.ts';
+import { NodeCluster } from '../../support/node-cluster.ts';
 import { stormClock } from '../../support/storm-seeds.ts';
 import { openInVirtualThread } from '../../support/virtual-thread.ts';
 
@@ -28,117 +25,56 @@ const SETTINGS = {
   trailingEntries: 2,
 };
 
-/** The event loop of one process's service. */
-export class Service implements Clock {
+export class Member {
   isWorkerBusy = false;
-  readonly #clock: Clock;
-  /** The callbacks that wait for the end of a block; null while the service runs. */
-  #missed: (() => void)[] | null = null;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  get isBlocked(): boolean {
-    return this.#missed !== null;
-  }
-
-  now = (): number => this.#clock.now();
-
-  endOfTurn = (run: () => void): void => this.#clock.endOfTurn(() => this.run(run));
-
-  after = (delayMs: number, fire: () => void) => {
-    let isCancelled = false;
-    const timer = this.#clock.after(delayMs, () => this.run(() => isCancelled || fire()));
-    return {
-      cancel() {
-        isCancelled = true;
-        timer.cancel();
-      },
-    };
-  };
-
-  run(callback: () => void): void {
-    if (this.#missed === null) callback();
-    else this.#missed.push(callback);
-  }
-
-  block(): void {
-    this.#missed ??= [];
-  }
-
-  resume(): void {
-    const missed = this.#missed ?? [];
-    this.#missed = null;
-    for (const callback of missed) callback();
-  }
-}
-
-export interface Member {
   readonly id: NodeId;
-  readonly disk: MemoryDisk;
-  readonly listDisk: ListDisk;
-  node: ListNode;
-  service: Service;
+  readonly listDisk = new ListDisk();
+  readonly #cluster: ThreadedCluster;
+
+  constructor(cluster: ThreadedCluster, id: NodeId) {
+    this.#cluster = cluster;
+    this.id = id;
+  }
+
+  get node(): ListNode {
+    return this.#cluster.node(this.id);
+  }
+
+  /** The event loop of the process's service. */
+  get service(): FreezableClock {
+    return this.#cluster.clockOf(this.id);
+  }
 }
 
-export class ThreadedCluster {
-  readonly clock = stormClock();
-  readonly network = new MemoryNetwork({
-    schedule: run => void this.clock.after(1, run),
-    now: () => this.clock.now(),
-  });
-  readonly members = IDS.map(
-    id => ({ id, disk: new MemoryDisk(), listDisk: new ListDisk() }) as Member,
-  );
-  readonly errors: string[] = [];
+export class ThreadedCluster extends NodeCluster<List | DurableList> {
+  readonly members: Member[] = IDS.map(id => new Member(this, id));
   readonly #dice: Dice;
   readonly #isDurable: boolean;
 
   constructor(dice: Dice, isDurable: boolean) {
+    super({ clock: stormClock() });
+    this.surroundings = { random: dice.random };
     this.#dice = dice;
     this.#isDurable = isDurable;
   }
 
-  async start(member: Member): Promise<void> {
-    const { clock } = this;
-    const { id, disk, listDisk } = member;
-    const service = new Service(clock);
+  protected override defaults(id: NodeId) {
+    const { service, listDisk } = this.members[id - 1]!;
     const wait = () => new Promise<void>(resolve => service.after(this.#delayMs(), resolve));
+    return { ...SETTINGS, machine: this.#isDurable ? new DurableList(listDisk, wait) : new List() };
+  }
+
+  protected override open(options: OpenOptions<List | DurableList>, surroundings: Surroundings) {
+    const member = this.members[options.id - 1]!;
+    const { service } = member;
     const toService = this.#port();
-    const opening = openInVirtualThread<List | DurableList>(
-      {
-        ...SETTINGS,
-        id,
-        peers: Object.fromEntries(IDS.map(peer => [peer, `host-${peer}:1`])),
-        storage: { ...storageOn(disk), machineDirectory: 'state' },
-        transport: memoryTransport(this.network),
-        machine: this.#isDurable ? new DurableList(listDisk, wait) : new List(),
-        logger: { error: text => void this.errors.push(`${id}: ${text}`) },
-      },
-      { clock: service, random: this.#dice.random, createCalendar: systemCalendar },
-      {
-        clock,
-        toWorker: this.#port(),
-        toService: deliver => toService(() => service.run(deliver)),
-        answersQueries: () => !service.isWorkerBusy,
-      },
-    );
-    Object.assign(member, { node: await this.run(opening), service });
-  }
-
-  async leader(): Promise<Member> {
-    await this.clock.until(() => this.members.some(({ node }) => node.isLeader));
-    return this.members.find(({ node }) => node.isLeader)!;
-  }
-
-  /** Lets time pass until the promise settles. */
-  async run<T>(promise: Promise<T>): Promise<T> {
-    let isSettled = false;
-    const settled = () => (isSettled = true);
-    promise.then(settled, settled);
-    await this.clock.until(() => isSettled);
-    return promise;
+    const storage = { ...options.storage, machineDirectory: 'state' };
+    return openInVirtualThread({ ...options, storage }, surroundings, {
+      clock: this.clock,
+      toWorker: this.#port(),
+      toService: deliver => toService(() => service.whenAwake(deliver)),
+      answersQueries: () => !member.isWorkerBusy,
+    });
   }
 
   /** One direction between two threads. Each timer delivers the oldest message. */

@@ -6,7 +6,6 @@ import { en } from '../../../ui/console/words/en.ts';
 import { zh } from '../../../ui/console/words/zh.ts';
 import { addUser, type Door, must } from '../../support/json-calls.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { RelayedMembers } from '../../support/relayed-members.ts';
 import {
   allShow,
   expectAccessible,
@@ -177,7 +176,10 @@ test.runIf(hasBrowser)(
 test.runIf(hasBrowser)(
   'members name a cut link, a full database, a killed member and a lost quorum',
   async () => {
-    await using cluster = await RelayedMembers.start(['--ui', '--quota-backend-bytes=4000000']);
+    await using cluster = await ProcessCluster.start({
+      hasRelays: true,
+      flags: ['--ui', '--quota-backend-bytes=4000000'],
+    });
     const { members, relays } = cluster;
     const pages = await Promise.all(members.map(({ clientUrl }) => open(`${clientUrl}/ui`)));
     await Promise.all(pages.map(page => shows(page, 'h1', 'Healthy: 3 of 3')));
@@ -186,7 +188,7 @@ test.runIf(hasBrowser)(
     await allShow(
       'a link cut in one direction',
       pages,
-      ['LINK_ONE_WAY m0 → m2', 'LINK_ONE_WAY m1 → m2', '/dev/tcp/'],
+      ['LINK_ONE_WAY n1 → n3', 'LINK_ONE_WAY n2 → n3', '/dev/tcp/'],
       6000,
     );
 
@@ -194,7 +196,7 @@ test.runIf(hasBrowser)(
     const survivors = pages.slice(0, 2);
     await allShow('a killed member', survivors, [
       'cannot lose another member',
-      'MEMBER_UNREACHABLE m2',
+      'MEMBER_UNREACHABLE n3',
       'Start the member',
     ]);
     await expectAccessible(pages[0]!);
@@ -211,7 +213,7 @@ test.runIf(hasBrowser)(
 
     await members[1]!.kill();
     await allShow('a lost quorum', pages.slice(0, 1), [
-      'Unavailable: m0 reaches 1 of 3 voters',
+      'Unavailable: n1 reaches 1 of 3 voters',
       'NO_QUORUM',
     ]);
     await pages[0]!.reload();

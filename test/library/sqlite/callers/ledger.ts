@@ -13,7 +13,7 @@ import {
   withRequest,
 } from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
-import type { FreezableClock } from '../freezable-cluster.ts';
+import type { FreezableClock } from '../../../support/freezable-clock.ts';
 
 const ACCOUNTS = 4;
 const SCHEMA = `

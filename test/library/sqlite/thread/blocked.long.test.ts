@@ -4,8 +4,8 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { DevCluster } from '../../../../src/library/node/dev/dev-cluster.ts';
 import { systemSurroundings } from '../../../../src/library/node/open/system-surroundings.ts';
 import { database, sqliteDatabase } from '../../../../src/library/sqlite/index.ts';
-import { seededRandom, VirtualClock } from '../../../../src/verify/testing/virtual-clock.ts';
 import { until } from '../../../support/process-wait.ts';
+import { runOn, seededRandom, VirtualClock } from '../../../support/virtual-clock.ts';
 import { openInVirtualThread, testMode } from '../../../support/virtual-thread.ts';
 import { balances, bank, FileCluster, TRANSFER } from '../bank.ts';
 
@@ -32,12 +32,7 @@ async function withBlockedLeader() {
       },
     },
   );
-  const run = async <T>(promise: Promise<T>): Promise<T> => {
-    let isSettled = false;
-    void Promise.allSettled([promise]).then(() => (isSettled = true));
-    await clock.until(() => isSettled);
-    return promise;
-  };
+  const run = <T>(promise: Promise<T>) => runOn(clock, promise);
   const resume = () => {
     blocked.clear();
     for (const deliver of held.splice(0)) deliver();

@@ -235,7 +235,7 @@ describe('three launchers', { timeout: 180_000 }, () => {
     await two.admin(['replace', undone.previous]);
     expect(await one.call('add', 'a')).toBe(71);
     await cluster.stopAll();
-    expect(one.log).toContain('the database is in the cluster');
+    expect(one.log).toContain('the data is in the cluster');
 
     expect(await kontiki(['backup', 'export', backups, before, exported])).toMatchObject({
       code: 0,

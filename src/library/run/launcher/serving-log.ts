@@ -13,7 +13,7 @@ export function yieldReason({ roster, queue }: SuccessionFacts, nameOf: NameOf):
   if (successor === undefined)
     return `the release ${JSON.stringify(roster.release)} has served on another node`;
   const { replaces, isChosen, release } = roster.launchers[successor]!;
-  if (replaces) return `${nameOf(successor)} replaces the database`;
+  if (replaces) return `${nameOf(successor)} replaces the data`;
   if (isChosen) return `an operator moves it to ${nameOf(successor)}`;
   return `${nameOf(successor)} takes over with the release ${JSON.stringify(release)}`;
 }

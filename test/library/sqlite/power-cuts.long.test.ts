@@ -39,7 +39,7 @@ const INSERT = 'INSERT INTO t VALUES (1)';
 const LONG_INSERT = `INSERT INTO t VALUES (length('${'x'.repeat(12_000)}'))`;
 const TEMPORARY = /temporary-|\.tmp$|partial$|\.json\.\w+$/;
 
-/** A new cluster first waits some seconds for an existing one. */
+/** For the restarts: a new cluster first waits some seconds for an existing one. A transaction would time out on it. */
 const SPEED = 100;
 const FAST_CLOCK: Clock = {
   ...systemClock,
@@ -161,13 +161,13 @@ async function nodeWithRows(rows: number): Promise<{ node: Node; root: string }>
 
 /** A sole node gets its first state with two rows, and writes until its log no longer has that state. */
 async function checkFirstState(cluster: DatabaseCluster, options: object): Promise<void> {
-  const start = async (storage: StorageKind) => {
+  const start = async (storage: StorageKind, clock: Clock) => {
     const all = {
       ...COMPACTS,
       requestTimeoutMs: 20_000 * SPEED,
       ...cluster.options(1, { ...options, storage }),
     };
-    const node = await openNode(all, { ...systemSurroundings, clock: FAST_CLOCK });
+    const node = await openNode(all, { ...systemSurroundings, clock });
     cluster.nodes.set(1, node);
     await node.read(() => {});
     return node;
@@ -175,14 +175,14 @@ async function checkFirstState(cluster: DatabaseCluster, options: object): Promi
   const disk = new WatchedDisk(cluster.root);
   disk.promised = 2;
   disk.watch();
-  const node = await start(disk.storage);
+  const node = await start(disk.storage, systemClock);
   const first = disk.log.files().find(path => path.startsWith('log/'))!;
   for (; disk.promised < 5; disk.promised++) await cluster.db(1).run(LONG_INSERT);
   await until('the log is compacted', () => !disk.log.files().includes(first));
   disk.endWatch();
   await node.kill();
   for (const { storage, file, promised } of disk.states()) {
-    await (await start(storage)).kill();
+    await (await start(storage, FAST_CLOCK)).kill();
     expect(rowsIn(file)).toBeOneOf([promised, promised + 1]);
   }
 }

@@ -126,7 +126,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/library/node/runtime/assemble.ts',
+        file: 'src/library/node/runtime/core.ts',
         find: 'changes.restored(meta.last.index, machine.tables.lastChangeIndex, guest?.pastIndex())',
         replace: 'void meta',
       },

@@ -183,7 +183,7 @@ export function proofParts(isNight) {
     platforms: {
       deployment: step(120, platform('deployment')),
       'app-chart': step(45, platform('with-disks', 'shop')),
-      'run-chart': step(45, platform('with-disks', 'run', 'run-compose')),
+      'run-chart': step(45, platform('with-disks', 'run', 'run-compose', 'run-upgrade')),
       seats: step(45, platform('with-disks', 'seats', 'corrections', 'compose')),
       chart: step(120, platform('server', 'kubernetes', 'kubernetes-dns-cache')),
       compose: step(30, platform('server', 'compose')),

@@ -1,5 +1,5 @@
 // Applications with disks on the real platforms, by the commands of the manual. Arguments choose parts:
-//   npx tsx test/platforms/with-disks.ts shop seats corrections compose run run-compose
+//   npx tsx test/platforms/with-disks.ts shop seats corrections compose run run-compose run-upgrade
 // Needs root, minio, sqlite3, Go and the programs that lab/lab.ts names. After a failure the logs stay.
 
 import { join } from 'node:path';
@@ -10,6 +10,7 @@ import { liveOnCompose } from './with-disks/compose.ts';
 import { liveWithCorrections } from './with-disks/corrections.ts';
 import { buildPocketBase, buildSeats, buildShop } from './with-disks/projects.ts';
 import { liveUnderRun, liveUnderRunOnCompose } from './with-disks/run.ts';
+import { buildUploads, gainFolder } from './with-disks/run-upgrade.ts';
 import { liveAsSeats } from './with-disks/seats.ts';
 import { liveAsShop } from './with-disks/shop.ts';
 
@@ -22,6 +23,7 @@ const PARTS = {
   corrections: { build: buildSeats, start: kubernetes(1), live: liveWithCorrections },
   run: { build: buildPocketBase, start: kubernetes(1), live: liveUnderRun },
   'run-compose': { build: buildPocketBase, start: Lab.compose, live: liveUnderRunOnCompose },
+  'run-upgrade': { build: buildUploads, start: kubernetes(1), live: gainFolder },
   compose: { build: buildShop, start: Lab.compose, live: liveOnCompose },
 };
 

@@ -50,8 +50,12 @@ export class Bookings implements Disposable {
   }
 
   rows(): Promise<Record<string, string>[]> {
-    const read = () => this.#lab.run([process.execPath, '-e', PRINT, `${this.#origin}/seats`]);
-    return eventually('the seats are read', () => read().then(JSON.parse, () => null));
+    return eventually('the seats are read', () => this.get('/seats').then(JSON.parse, () => null));
+  }
+
+  /** Resolves to the text `null` unless the status is one of success. */
+  get(path: string): Promise<string> {
+    return this.#lab.run([process.execPath, '-e', PRINT, this.#origin + path]);
   }
 
   [Symbol.dispose](): void {

@@ -9,6 +9,8 @@ import { replaced } from '../deployment/example.ts';
 import { buildImage } from '../lab/lab.ts';
 
 export const OLD_SEATS = 1000;
+/** The name and the text of a file in PocketBase's folder. */
+export const OLD_FILE = 'old-upload';
 
 const SEED = `
   import knex from 'knex';
@@ -75,7 +77,7 @@ export function buildSeats(project: string, images: string): void {
   buildImage(project, 'seats:2', images);
 }
 
-/** PocketBase under `kontiki run`, with a database. shop:2 has a migration, and shop:3 one that fails after it has dropped the table. */
+/** PocketBase under `kontiki run`, with a data folder. shop:2 has a migration, and shop:3 one that fails after it has dropped the table. */
 export function buildPocketBase(project: string, images: string): void {
   const write = (name: string, text: string) => writeFileSync(join(project, name), text);
   const run = (program: string, ...args: string[]) =>
@@ -89,12 +91,14 @@ export function buildPocketBase(project: string, images: string): void {
   write('.dockerignore', samplesOf('docs/operate/deploy-with-disks.md', 'gitignore')[0]!.text);
   for (const release of [1, 2, 3]) {
     run('go', 'build', `-ldflags=-s -X main.release=${release}`, '-o', 'pocketbase');
-    if (release === 1) run('./pocketbase', 'seed', `${OLD_SEATS}`, '--dir', '.');
+    if (release === 1) run('./pocketbase', 'seed', `${OLD_SEATS}`, '--dir', 'data');
     buildImage(project, `shop:${release}`, images);
   }
+  mkdirSync(join(project, 'data/storage'));
+  write(`data/storage/${OLD_FILE}`, OLD_FILE);
 }
 
-function install(project: string, ...packages: string[]): void {
+export function install(project: string, ...packages: string[]): void {
   const npm = (...args: string[]) =>
     execFileSync('npm', [...args, '--silent', '--ignore-scripts'], { cwd: project }).toString();
   const tarball = npm('pack', root).trim().split('\n').at(-1);

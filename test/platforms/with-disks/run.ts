@@ -10,7 +10,7 @@ import type { Lab } from '../lab/lab.ts';
 import { Bookings } from './bookings.ts';
 import { startBucket } from './bucket.ts';
 import { manualIn } from './manual.ts';
-import { OLD_SEATS } from './projects.ts';
+import { OLD_FILE, OLD_SEATS } from './projects.ts';
 import { Release, WITHOUT_WAIT } from './release.ts';
 
 const PAGES = ['operate/deploy-run'];
@@ -66,7 +66,7 @@ export async function liveUnderRun(lab: Lab, project: string) {
     await bookings.check([before, bookings.acknowledged.length]);
     assert.ok((await bookings.rows()).every(({ id }) => id !== later));
   });
-  await hasOldSeats(bookings);
+  await hasOldData(bookings);
   return { acknowledged: bookings.acknowledged.length, afterTheTime: bookings.lost };
 }
 
@@ -75,7 +75,6 @@ export async function liveUnderRunOnCompose(lab: Lab, project: string) {
   const ofRun = manualIn(lab, project, always, PAGES);
   await step('up, and an import', async () => {
     await ofRun('run.yaml');
-    await manualIn(lab, project)('VACUUM INTO');
     await ofRun('docker compose cp');
   });
   using bookings = new Bookings(lab, 'http://127.0.0.1:8001', 'http://127.0.0.1:8002');
@@ -87,12 +86,13 @@ export async function liveUnderRunOnCompose(lab: Lab, project: string) {
     assert.ok('price' in (await bookings.rows())[0]!);
     await bookings.check();
   });
-  await hasOldSeats(bookings);
+  await hasOldData(bookings);
   await lab.run(['env', '-C', project, 'docker-compose', 'down']);
   return { acknowledged: bookings.acknowledged.length };
 }
 
-async function hasOldSeats(bookings: Bookings): Promise<void> {
+async function hasOldData(bookings: Bookings): Promise<void> {
   const old = (await bookings.rows()).filter(({ id }) => id!.startsWith('old'));
   assert.equal(old.length, OLD_SEATS);
+  assert.equal((await bookings.get(`/files/${OLD_FILE}`)).trim(), OLD_FILE);
 }

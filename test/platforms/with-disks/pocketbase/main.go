@@ -4,9 +4,12 @@ package main
 import (
 	"fmt"
 	"log"
+	"os"
+	"path/filepath"
 	"strconv"
 
 	"github.com/pocketbase/pocketbase"
+	"github.com/pocketbase/pocketbase/apis"
 	"github.com/pocketbase/pocketbase/core"
 	"github.com/spf13/cobra"
 )
@@ -16,6 +19,10 @@ var release string
 
 func main() {
 	app := pocketbase.New()
+	// PocketBase's own program has these flags, and the manual's command passes them.
+	for _, name := range []string{"hooksDir", "migrationsDir", "automigrate"} {
+		app.RootCmd.PersistentFlags().String(name, "", "unused")
+	}
 	app.RootCmd.AddCommand(&cobra.Command{Use: "seed", Run: func(_ *cobra.Command, args []string) {
 		count, _ := strconv.Atoi(args[0])
 		check(migrate(app))
@@ -38,6 +45,7 @@ func main() {
 			}
 			return e.JSON(200, records)
 		})
+		serve.Router.GET("/files/{path...}", apis.Static(os.DirFS(filepath.Join(app.DataDir(), "storage")), false))
 		return serve.Next()
 	})
 	check(app.Start())

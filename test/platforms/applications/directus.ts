@@ -1,11 +1,32 @@
 // Directus 12 with one collection. It runs without its admin pages, whose package the registry lacks in this version.
 
+import { type ContentDriver, formWithImage, type RemovableFile } from './contents.ts';
 import { call } from './product.ts';
 
 const TOKEN = 'only-for-this-trial';
 export const ADMIN = { authorization: `Bearer ${TOKEN}` };
 
+async function upload(url: string, text: string): Promise<RemovableFile> {
+  const { data } = await call<{ data: { id: string } }>(`${url}/files`, formWithImage(text), ADMIN);
+  return {
+    path: `/assets/${data.id}`,
+    headers: ADMIN,
+    remove: other => call(`${other}/files/${data.id}`, undefined, ADMIN, 'DELETE'),
+  };
+}
+
+const contents: ContentDriver = {
+  upload,
+  uploadRemovable: upload,
+  configure: (url, text) => call(`${url}/settings`, { project_name: text }, ADMIN, 'PATCH'),
+  async configuration(url) {
+    type Settings = { data: { project_name: string } };
+    return (await call<Settings>(`${url}/settings`, undefined, ADMIN)).data.project_name;
+  },
+};
+
 export const DIRECTUS = {
+  contents,
   name: 'directus',
   manifest: {
     name: 'directus-trial',
@@ -33,7 +54,6 @@ export const DIRECTUS = {
     // It answers 503 when the event loop is busy, as it is with three starts on two cores.
     PRESSURE_LIMITER_ENABLED: 'false',
     DB_CLIENT: 'sqlite3',
-    DB_FILENAME: 'data.db',
     SECRET: TOKEN.repeat(2),
     ADMIN_EMAIL: 'admin@example.com',
     ADMIN_PASSWORD: TOKEN,

@@ -1,7 +1,9 @@
 // Ghost 6, which has Knex 2, with its admin API.
 
 import assert from 'node:assert/strict';
+import { createZipArchiveSync, ZipEntry } from 'node:zlib';
 import { until } from '../../support/process-wait.ts';
+import { type ContentDriver, formWith, formWithImage } from './contents.ts';
 import { WAIT_MS } from './processes.ts';
 import { call, type Product } from './product.ts';
 
@@ -12,9 +14,6 @@ const VARIABLES = {
   NODE_ENV: 'production',
   url: SITE,
   database__client: 'sqlite3',
-  database__connection__filename: 'data.db',
-  logging__transports: '["stdout"]',
-  logging__level: 'warn',
   mail__transport: 'stub',
   explore__update_url: '',
   privacy__useTinfoil: 'true',
@@ -45,6 +44,45 @@ export function postsOf(headers: () => object): Pick<Product, 'add' | 'titles'> 
       );
       return posts.map(({ title }) => title);
     },
+  };
+}
+
+export function contentsOf(headers: () => Record<string, string>): ContentDriver {
+  /** Resolves to the theme's path in the admin API. */
+  async function uploadTheme(url: string, text: string): Promise<string> {
+    // The database has the theme's name, so that must not be the whole text.
+    const name = `theme-${text.slice(0, 8)}`;
+    const files = {
+      'package.json': JSON.stringify({ name, version: '1.0.0', author: { email: OWNER.email } }),
+      'index.hbs': '{{#foreach posts}}{{title}}{{/foreach}}',
+      'post.hbs': '{{#post}}{{content}}{{/post}}',
+      'assets/theme.css': `/* ${text} */`,
+    };
+    const entries = Object.entries(files).map(([path, content]) =>
+      ZipEntry.createSync(path, Buffer.from(content)),
+    );
+    const archive = Buffer.concat([...createZipArchiveSync(entries)]);
+    const form = formWith(`${name}.zip`, 'application/zip', archive);
+    await call(`${url}${ADMIN}/themes/upload/`, form, headers());
+    return `${ADMIN}/themes/${name}/`;
+  }
+  return {
+    async upload(url, text) {
+      type Saved = { images: [{ url: string }] };
+      const form = formWithImage(text);
+      const { images } = await call<Saved>(`${url}${ADMIN}/images/upload/`, form, headers());
+      return { path: new URL(images[0].url).pathname };
+    },
+    // Ghost has no call that deletes an image.
+    async uploadRemovable(url, text) {
+      const path = await uploadTheme(url, text);
+      const remove = (other: string) => call(other + path, undefined, headers(), 'DELETE');
+      return { path: `${path}download/`, headers: headers(), remove };
+    },
+    async configure(url, text) {
+      await call(`${url}${await uploadTheme(url, text)}activate/`, {}, headers(), 'PUT');
+    },
+    configuration: async url => (await fetch(`${url}/assets/theme.css`)).text(),
   };
 }
 

@@ -88,10 +88,11 @@ export async function call<T>(
   headers: object = {},
   method = body === undefined ? 'GET' : 'POST',
 ): Promise<T> {
+  const isForm = body instanceof FormData;
   const response = await fetch(url, {
-    headers: { 'content-type': 'application/json', ...headers },
+    headers: { ...(!isForm && { 'content-type': 'application/json' }), ...headers },
     method,
-    ...(body !== undefined && { body: JSON.stringify(body) }),
+    ...(body !== undefined && { body: isForm ? body : JSON.stringify(body) }),
     signal: AbortSignal.timeout(60_000),
   });
   const text = await response.text();

@@ -1,5 +1,5 @@
 // An application under `kontiki run`, started by the guide's script and its row of the guide's table. Under writes, the
-// active node is killed and frozen, a release is deployed, and all disks are lost.
+// active node is killed and frozen, a release is deployed, and all disks are lost. Files and settings change before each.
 
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,6 +9,7 @@ import type { ClusterReport } from '../../../src/shared/health/report.ts';
 import { filesOf, textOf } from '../../compat/docs/pages.ts';
 import { signInAt } from '../../support/admin-port.ts';
 import { pause, until } from '../../support/process-wait.ts';
+import { type ContentDriver, Contents } from './contents.ts';
 import { Server, WAIT_MS } from './processes.ts';
 import { call, type Product } from './product.ts';
 
@@ -17,13 +18,25 @@ const READY = '/_kontiki/ready';
 /** The three seconds between two uploads, and the time for one on a busy machine. */
 const BACKUP_LAG_MS = 10_000;
 
+/** The pieces of code in each cell of a row, after the first. */
+type Cells = [string[], string[], string[], string[], string[]];
+
 export interface Unedited extends Pick<Product, 'name' | 'variables' | 'add' | 'titles'> {
   /** The beginning of its row in the guide. */
   readonly row: string;
   install(folder: string): Promise<void> | void;
   /** Its first release is in the subfolder `earlier`. This query counts its migrations, which the deploy must raise. */
   readonly countMigrations?: string;
-  prepare?(urls: readonly string[]): Promise<void>;
+  prepare?(
+    urls: readonly string[],
+    places: { readonly project: string; readonly activeFolder: string },
+  ): Promise<void>;
+  readonly contents?: ContentDriver;
+  /** The application's own backups. A restore may go on after its answer. */
+  readonly ownBackups?: Record<
+    'create' | 'restore',
+    (url: string, name: string) => Promise<unknown>
+  >;
   /** Changes what the application caches, through one node. Resolves to the check that another node knows it. */
   change?(url: string): Promise<(url: string) => Promise<void>>;
 }
@@ -33,16 +46,22 @@ function scriptOf({ row }: Unedited): string {
   const line = textOf(GUIDE)
     .split('\n')
     .find(one => one.startsWith(`| ${row}`))!;
-  const [setting, ready = '/health', command] = line
+  const [settings, files, ignored, [ready = '/health'], [command]] = line
     .split(' | ')
-    .slice(1, 4)
-    .map(cell => /`(.*)`/.exec(cell)?.[1]);
-  return filesOf(GUIDE)
-    ['node.sh']!.replace(
-      /^export DB_FILENAME=.*/m,
-      () => `export ${setting}\ncd "$RELEASE_DIR"; PATH=$PWD/node_modules/.bin:$PATH`,
-    )
-    .replace(/--ready .*/, () => `--ready ${ready} -- ${command}`);
+    .slice(1)
+    .map(cell => [...cell.matchAll(/`(.*?)`/g)].map(([, code]) => code!)) as Cells;
+  const flags = [
+    ...files.map(file => `--file "$DIR/${file}"`),
+    ...ignored.map(pattern => `--ignore '${pattern}'`),
+    `--ready ${ready}`,
+  ];
+  const lines = [
+    ...filesOf(GUIDE)['node.sh']!.trimEnd().split('\n').slice(0, -2),
+    'cd "$RELEASE_DIR"; PATH=$PWD/node_modules/.bin:$PATH',
+    ...settings.map(setting => `export ${setting}`),
+    `exec kontiki run --dir "$DIR" ${flags.join(' ')} -- ${command}`,
+  ];
+  return `${lines.join('\n')}\n`;
 }
 
 export async function surviveUnderRun(product: Unedited, folder: string): Promise<object> {
@@ -75,6 +94,9 @@ export async function surviveUnderRun(product: Unedited, folder: string): Promis
       },
       WAIT_MS,
     );
+  const activeFolder = async () =>
+    join(folder, `nodes/${servers.indexOf(await active()) + 1}/data`);
+  const contents = product.contents && new Contents(product.contents, activeFolder);
   const countMigrations = async () => {
     const url = `${adminOf(await active())}/_api/sql`;
     const { rows } = await call<{ rows: number[][] }>(
@@ -86,7 +108,7 @@ export async function surviveUnderRun(product: Unedited, folder: string): Promis
   };
 
   await Promise.all(servers.map(server => server.start(READY)));
-  await product.prepare?.(urls);
+  await product.prepare?.(urls, { project: folder, activeFolder: await activeFolder() });
   const acknowledged = new Map<string, number>();
   const failures: string[] = [];
   let [sent, isWriting] = [0, true];
@@ -118,15 +140,20 @@ export async function surviveUnderRun(product: Unedited, folder: string): Promis
   const checkChange = await product.change?.(urls[1]!);
   const checkAll = async () => {
     for (const url of urls) await checkChange?.(url);
+    await contents?.check(urls);
   };
+  await contents?.change(urls[1]!);
   await checkAll();
 
   const killed = await active();
+  await contents?.change(killed.url);
   await killed.stop('SIGKILL');
   await progress();
   await killed.start(READY);
+  await checkAll();
 
   const frozen = await active();
+  await contents?.change(frozen.url);
   frozen.isInService = false;
   frozen.signal('SIGSTOP');
   await active(servers.filter(server => server !== frozen));
@@ -136,6 +163,7 @@ export async function surviveUnderRun(product: Unedited, folder: string): Promis
   await checkAll();
 
   const [migrations, failedInFaults] = [await countMigrations(), failures.splice(0).length];
+  await contents?.change(urls[2]!);
   Object.assign(variables, { KONTIKI_RELEASE: 'second', RELEASE_DIR: folder });
   for (const server of servers) {
     // As a load balancer does, before the node stops.
@@ -151,6 +179,8 @@ export async function surviveUnderRun(product: Unedited, folder: string): Promis
   assert.deepEqual(await missing(), []);
   await checkAll();
 
+  await contents?.change(urls[0]!);
+  await pause(BACKUP_LAG_MS);
   const lostAt = Date.now();
   await Promise.all(servers.map(server => server.stop('SIGKILL')));
   isWriting = false;
@@ -163,7 +193,29 @@ export async function surviveUnderRun(product: Unedited, folder: string): Promis
     [],
   );
   await checkAll();
+
+  if (product.ownBackups && contents) {
+    const { create, restore } = product.ownBackups;
+    const killActive = async () => {
+      const server = await active();
+      await server.stop('SIGKILL');
+      await server.start(READY);
+    };
+    // The second backup is restored on another node than the one that has made it.
+    for (const name of ['first', 'second']) {
+      await create(urls[0]!, name);
+      await contents.changeUntilRestore(urls[1]!);
+      if (name === 'second') await killActive();
+      await restore(urls[2]!, name);
+      await until('the backup is restored', () => checkAll().then(() => true), WAIT_MS);
+      await contents.change(urls[0]!);
+      await killActive();
+      await checkAll();
+      assert.deepEqual(await missing(), lost);
+    }
+  }
   return {
+    ...contents?.counts,
     acknowledged: acknowledged.size,
     failedInFaults,
     newMigrations,

@@ -1,13 +1,13 @@
 // The applications of the table in docs/guide/existing-app.md, each with its own driver.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { compileSqlite3 } from '../../library/sqlite/differential/native.ts';
 import { PRISMA_VERSION, runTool } from '../../library/sqlite/orms/packages.ts';
 import { DIRECTUS, ADMIN as DIRECTUS_ADMIN } from './directus.ts';
-import { ADMIN, GHOST, postsOf, signIn } from './ghost.ts';
+import { ADMIN, contentsOf, GHOST, postsOf, signIn } from './ghost.ts';
+import { POCKETBASE } from './pocketbase.ts';
 import { call, install, writeFiles } from './product.ts';
 import type { Unedited } from './under-run.ts';
 
@@ -18,6 +18,7 @@ const statusOf = async (url: string) => (await fetch(url, { redirect: 'manual' }
 
 const ghost: Unedited = {
   ...postsOf(() => owner),
+  contents: contentsOf(() => owner),
   name: 'ghost',
   row: 'Ghost',
   variables: GHOST.variables,
@@ -51,7 +52,7 @@ const directus: Unedited = {
   row: 'Directus',
   async install(folder) {
     install(DIRECTUS, folder);
-    writeFiles(folder, { 'uploads/.keep': '', 'extensions/.keep': '' });
+    writeFiles(folder, { 'extensions/.keep': '' });
     const build = join(folder, 'node_modules/sqlite3/build');
     if (existsSync(join(build, 'node_sqlite3.node'))) return;
     rmSync(build, { recursive: true, force: true });
@@ -67,37 +68,12 @@ const directus: Unedited = {
     const { id } = (await admin<{ id: number }>(`${first}/permissions`, grant)).data;
     assert.equal(await statusOf(`${first}/items/articles`), 200);
     await admin(`${first}/permissions/${id}`, undefined, 'DELETE');
-    await admin(`${first}/settings`, { project_name: 'Changed' }, 'PATCH');
     await admin(`${first}/fields/articles`, { field: 'note', type: 'string', schema: {} });
     return async url => {
-      const settings = await admin<{ project_name: string }>(`${url}/settings`);
       const item = await admin<{ note: string }>(`${url}/items/articles`, { note: 'kept' });
-      const seen = [
-        settings.data.project_name,
-        item.data.note,
-        await statusOf(`${url}/items/articles`),
-      ];
-      assert.deepEqual(seen, ['Changed', 'kept', 403]);
+      const seen = [item.data.note, await statusOf(`${url}/items/articles`)];
+      assert.deepEqual(seen, ['kept', 403]);
     };
-  },
-};
-
-/** The routes of this PocketBase and of the program with Prisma. */
-const seats: Pick<Unedited, 'add' | 'titles' | 'variables'> = {
-  variables: {},
-  add: (url, title) => call(`${url}/seats/${title}`, undefined, {}, 'PUT'),
-  titles: async (url, page) =>
-    page > 1 ? [] : (await call<{ id: string }[]>(`${url}/seats`)).map(({ id }) => id),
-};
-
-const pocketbase: Unedited = {
-  ...seats,
-  name: 'pocketbase',
-  row: 'PocketBase',
-  install(folder) {
-    const cwd = join(import.meta.dirname, '../with-disks/pocketbase');
-    const env = { ...process.env, CGO_ENABLED: '0' };
-    execFileSync('go', ['build', '-ldflags=-s', '-o', join(folder, 'pocketbase')], { cwd, env });
   },
 };
 
@@ -126,9 +102,12 @@ const PRISMA_FILES = {
 };
 
 const prisma: Unedited = {
-  ...seats,
   name: 'prisma',
   row: 'a program with Prisma',
+  variables: {},
+  add: (url, title) => call(`${url}/seats/${title}`, undefined, {}, 'PUT'),
+  titles: async (url, page) =>
+    page > 1 ? [] : (await call<{ id: string }[]>(`${url}/seats`)).map(({ id }) => id),
   async install(folder) {
     const names = ['prisma', '@prisma/client', '@prisma/adapter-libsql'];
     const dependencies = Object.fromEntries(names.map(name => [name, PRISMA_VERSION]));
@@ -138,4 +117,4 @@ const prisma: Unedited = {
   },
 };
 
-export const UNEDITED: readonly Unedited[] = [ghost, directus, pocketbase, prisma];
+export const UNEDITED: readonly Unedited[] = [ghost, directus, POCKETBASE, prisma];

@@ -79,8 +79,9 @@ export class Contents {
       for (const { text, file } of this.#kept)
         assert.match(await (await get(url, file)).text(), new RegExp(text));
       assert.equal((await get(url, removable.file)).status, 200);
+      // For a missing file, Ghost answers 400, and Directus 403.
       for (const { file } of this.#removed)
-        assert.match(`${(await get(url, file)).status}`, /^40[34]$/, file.path);
+        assert.match(`${(await get(url, file)).status}`, /^40[034]$/, file.path);
     }
     // An application that has deleted a file's row would not show that the file has come back.
     assert(await this.#isOnDisk(removable));

@@ -56,7 +56,8 @@ export function contentsOf(headers: () => Record<string, string>): ContentDriver
       'package.json': JSON.stringify({ name, version: '1.0.0', author: { email: OWNER.email } }),
       'index.hbs': '{{#foreach posts}}{{title}}{{/foreach}}',
       'post.hbs': '{{#post}}{{content}}{{/post}}',
-      'assets/theme.css': `/* ${text} */`,
+      // The site is private, so visitors see only this page.
+      'private.hbs': text,
     };
     const entries = Object.entries(files).map(([path, content]) =>
       ZipEntry.createSync(path, Buffer.from(content)),
@@ -82,7 +83,7 @@ export function contentsOf(headers: () => Record<string, string>): ContentDriver
     async configure(url, text) {
       await call(`${url}${await uploadTheme(url, text)}activate/`, {}, headers(), 'PUT');
     },
-    configuration: async url => (await fetch(`${url}/assets/theme.css`)).text(),
+    configuration: async url => (await fetch(`${url}/private/`)).text(),
   };
 }
 

@@ -1,6 +1,14 @@
 // What released builds of `kontiki run` have stored opens whole.
 
-import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Launchers, type Member } from '../../library/run/launchers.ts';
@@ -98,4 +106,23 @@ test.each([
   expect(await member.call('add', 'a')).toBe(3);
   expect(await member.call('sql', 'PRAGMA integrity_check')).toEqual([{ integrity_check: 'ok' }]);
   expectNothingSetAside(member);
+});
+
+// run-2 is the node and the continuous backup of a cluster of one with --dir. The backup's log has binary commands.
+test.each([
+  ['its data directory', 'backups'],
+  ['its backup', 'node'],
+])('a stored folder starts from %s', async (_, lost) => {
+  await using cluster = await Launchers.create(1);
+  const member = cluster.members[0]!;
+  unpack(join(import.meta.dirname, 'run-2/library.tar.br'), member.folder);
+  rmSync(join(member.folder, lost), { recursive: true });
+  const dir = join(member.folder, 'app');
+  const flags = lost === 'node' ? ['--backup', 'backups'] : [];
+  await cluster.startAll({ dir, file: join(dir, 'data.db'), flags });
+  expect(await member.call('add', 'a')).toBe(3);
+  const at = (name: string) => join(dir, 'média', name);
+  expect(readdirSync(at('')).sort()).toEqual(['empty', 'hard', 'large', 'soft']);
+  expect(readFileSync(at('soft'), 'latin1')).toBe(`${'0123456789'.repeat(60_000)}end`);
+  expect(statSync(at('hard'))).toMatchObject({ mode: 0o100640, nlink: 2, mtime: new Date(1e12) });
 });

@@ -17,6 +17,8 @@ export interface Copy {
 }
 
 interface Findings {
+  /** From this time on, a file with a stamp only has to exist. */
+  readonly trustsFrom: number;
   /** The files without their stamp. */
   readonly doubted: Set<Item>;
   /** The files with several names, each with the one that was checked first. */
@@ -24,13 +26,19 @@ interface Findings {
   growth: number;
 }
 
-/** A file that has its stamp is not read. @param onProgress Gets the share of the comparison that is done. */
+/**
+ * A file that has its stamp is not read.
+ * @param stampsMs How long it compares stamps.
+ * @param onProgress Gets the share of the comparison that is done.
+ */
 export function* checkCopy(
   copy: Copy,
   stored: StoredPages,
+  stampsMs: number,
   onProgress: (share: number) => void,
 ): Steps {
-  const findings: Findings = { doubted: new Set(), linked: new Map(), growth: 0 };
+  const trustsFrom = performance.now() + stampsMs;
+  const findings: Findings = { trustsFrom, doubted: new Set(), linked: new Map(), growth: 0 };
   yield* checkPath(copy, '', copy.tree.at('')!, findings);
   checkRoom(copy.root, findings.growth);
   const total = findings.doubted.values().reduce((sum, item) => sum + sizeOf(item), 0);
@@ -53,9 +61,16 @@ function* checkPath(copy: Copy, path: Path, item: Item, findings: Findings): Ste
   if (entry.kind === 'link') return yield* makeLink(root, path, entry.target);
   item.inode = inodeOf(yield* makeFolder(root, entry));
   const children = tree.childrenOf(path);
+  let missing = children.size;
   for (const child of listAt(root, path))
-    if (!children.has(child) && !copy.isIgnored(child)) yield* removeAt(root, child);
-  for (const [child, one] of children) yield* checkPath(copy, child, one, findings);
+    if (children.has(child)) missing--;
+    else if (!copy.isIgnored(child)) yield* removeAt(root, child);
+  for (const [child, one] of children) {
+    const isPlain = one.entry.kind === 'file' && one.entry.paths.length === 1;
+    const mayTrust = missing === 0 && isPlain && one.changedNs !== null;
+    if (!mayTrust || performance.now() < findings.trustsFrom)
+      yield* checkPath(copy, child, one, findings);
+  }
 }
 
 function* checkFile(root: string, path: Path, item: Item, findings: Findings): Steps {

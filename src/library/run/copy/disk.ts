@@ -46,6 +46,10 @@ export function accessIn(stat: fs.BigIntStats): Access {
   return { mode, uid: Number(stat.uid), gid: Number(stat.gid) };
 }
 
+export function mtimeIn({ mtimeNs }: fs.BigIntStats): number {
+  return Number(mtimeNs / 1000n) / 1000;
+}
+
 /** Yields each path below the folder in the order of their names, a folder before its contents. */
 export function* walk(
   root: string,

@@ -5,6 +5,7 @@ import { hasCode } from '../../../core/base/files.ts';
 import {
   blocksOf,
   type FileEntry,
+  type Located,
   locate,
   secondsOf,
   setAccess,
@@ -17,7 +18,7 @@ import { type Item, stamp } from './tree.ts';
 
 const OWN_MODE = 0o600;
 
-export function createFile(at: Buffer): void {
+export function createFile(at: Located): void {
   fs.closeSync(fs.openSync(at, 'wx', OWN_MODE));
 }
 

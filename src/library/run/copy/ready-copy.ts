@@ -11,6 +11,7 @@ import { everyTenSeconds, paced, type Steps } from './steps.ts';
 import { Tree } from './tree.ts';
 import { type News, updateCopy } from './update-copy.ts';
 
+const QUICK_STAMPS_MS = 200;
 /** Any write by the application changes this time of a single file. */
 const WRITTEN_AT_MS = Date.parse('2001-01-01T00:00:00Z');
 
@@ -23,7 +24,8 @@ export class ReadyCopy {
   tree = new Tree();
   readonly #log: Log;
   #mark: Mark | null = null;
-  #isChecked = false;
+  /** How long the next update compares the files' stamps. Null if it checks nothing. */
+  #stampsMs: number | null = null;
 
   constructor(root: string, log: Log, isIgnored: (path: Path) => boolean = () => false) {
     this.root = root;
@@ -40,7 +42,12 @@ export class ReadyCopy {
   /** Something else may have changed the copy. @param mark That of the tree, if it has changed. Null if there is none. */
   distrust(mark = this.#mark): void {
     this.#mark = mark;
-    this.#isChecked = false;
+    this.#stampsMs = Infinity;
+  }
+
+  /** The next update finds any path that someone has added or removed, and changed files as far as a succession can wait. */
+  checkQuickly(): void {
+    this.#stampsMs ??= QUICK_STAMPS_MS;
   }
 
   /** Afterwards the copy is exact if `current` still has the same batch. Throws NoRoom. */
@@ -48,7 +55,7 @@ export class ReadyCopy {
     const known = this.#mark;
     this.#mark = null;
     this.#mark = await paced(this.#steps(current, known));
-    this.#isChecked = true;
+    this.#stampsMs = null;
   }
 
   *#steps(current: () => StoredPages, known: Mark | null): Steps<Mark> {
@@ -64,11 +71,12 @@ export class ReadyCopy {
         yield;
       }
       yield* removeAt(`${this.root}-moving`);
-      yield* checkCopy(this, stored, this.#progress());
+      yield* checkCopy(this, stored, Infinity, this.#progress());
       from = stored.batch;
       // A launcher of 0.12 does not give its batch to the rows that it overwrites.
       if (generation === null) return { batch: from, generation };
-    } else if (!this.#isChecked) yield* checkCopy(this, start, this.#progress());
+    } else if (this.#stampsMs !== null)
+      yield* checkCopy(this, start, this.#stampsMs, this.#progress());
     if (from === current().batch) return { batch: from, generation };
     const [news, stored] = yield* newsAfter(from, current);
     yield* updateCopy(this, from, news, stored);

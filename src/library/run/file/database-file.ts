@@ -10,9 +10,9 @@ import { invalid } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { hasCode } from '../../../core/base/files.ts';
 import type { Log } from '../../../core/base/log.ts';
+import { systemFiles } from '../../../core/base/system-files.ts';
 import { type NativeDatabase, resultCodeOf, sqlite } from '../../sqlite/native.ts';
 import { Background } from '../../sqlite/storage/background.ts';
-import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import { checkRoom } from '../copy/room.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
@@ -103,7 +103,7 @@ export class LocalFile extends LocalData implements DatabaseFile {
         `${this.path} is mounted by itself, so it can't be replaced. Mount its folder`,
       );
     }
-    syncDirectory(this.folder);
+    systemFiles.syncDirectorySync(this.folder);
     this.record.write({ cluster: this.record.recorded.cluster });
     if (user !== undefined) this.#lockOut(user, target);
     return target;
@@ -177,7 +177,7 @@ export class LocalFile extends LocalData implements DatabaseFile {
     } finally {
       await file.close();
     }
-    syncDirectory(dirname(this.path));
+    systemFiles.syncDirectorySync(dirname(this.path));
     const left = { ...position, stamp: stampOf(this.path) };
     this.record.write({ cluster: position.cluster, left });
     return true;

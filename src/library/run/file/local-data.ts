@@ -2,13 +2,13 @@
 // launcher's own folder beside it, with the record and the ready copy.
 
 import * as fs from 'node:fs';
-import { writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { renameDurably, writeSynced } from '../../../core/base/durable-files.ts';
 import type { Log } from '../../../core/base/log.ts';
+import { systemHost } from '../../../core/base/system-host.ts';
 import { writeFolder } from '../../sqlite/import-export/export-folder.ts';
 import type { Path } from '../../sqlite/import-export/folder-entries.ts';
 import { chunksOf } from '../../sqlite/import-export/page-tables.ts';
-import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import { removeAt } from '../copy/disk.ts';
 import { newsAfter, ReadyCopy } from '../copy/ready-copy.ts';
 import { checkRoom, lackingBytes, NoRoom, roomFor } from '../copy/room.ts';
@@ -83,14 +83,13 @@ export abstract class LocalData {
     await paced(removeAt(this.work));
     try {
       if (stored.isFolder) await writeFolder(this.work, entries, stored.blocks);
-      else await writeFile(this.work, chunksOf(stored, stored.chunk), { mode: 0o600, flush: true });
+      else await writeSynced(systemHost, this.work, { content: chunksOf(stored, stored.chunk) });
       stored.checkIsCurrent();
     } catch (error) {
       await paced(removeAt(this.work));
       throw error;
     }
-    fs.renameSync(this.work, target);
-    syncDirectory(this.folder);
+    renameDurably(systemHost, this.work, target);
     return target;
   }
 

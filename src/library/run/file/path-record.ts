@@ -4,11 +4,12 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
+import { writeDurably } from '../../../core/base/durable-files.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { FilePlace } from '../../../core/base/system-file-place.ts';
+import { systemHost } from '../../../core/base/system-host.ts';
 import type { FolderEntry } from '../../sqlite/import-export/folder-entries.ts';
 import { type NativeDatabase, sqlite } from '../../sqlite/native.ts';
-import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import type { Position } from '../decisions/found-file.ts';
 import { isBusy } from './busy.ts';
 
@@ -37,7 +38,6 @@ export class PathInUse extends Error {}
 
 export class PathRecord {
   readonly path: string;
-  readonly #folder: string;
   readonly #lock: NativeDatabase;
   readonly #place: FilePlace;
   readonly #batchFile: number;
@@ -49,7 +49,6 @@ export class PathRecord {
 
   /** Rule 15: throws PathInUse if another launcher uses the path. */
   constructor(file: string, folder: string) {
-    this.#folder = folder;
     this.path = join(folder, RECORD);
     let lock: NativeDatabase | undefined;
     try {
@@ -110,10 +109,7 @@ export class PathRecord {
   write(recorded: Recorded): void {
     this.checkPlace();
     if (JSON.stringify(recorded) === JSON.stringify(this.#recorded)) return void this.touch();
-    const text = JSON.stringify({ format: FORMAT, ...recorded });
-    fs.writeFileSync(`${this.path}.new`, text, { flush: true });
-    fs.renameSync(`${this.path}.new`, this.path);
-    syncDirectory(this.#folder);
+    writeDurably(systemHost, this.path, JSON.stringify({ format: FORMAT, ...recorded }));
     this.#recorded = recorded;
     this.touch();
   }

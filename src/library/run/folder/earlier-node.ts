@@ -4,10 +4,11 @@
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
+import { renameDurably } from '../../../core/base/durable-files.ts';
 import type { Log } from '../../../core/base/log.ts';
+import { systemHost } from '../../../core/base/system-host.ts';
 import { isInside } from '../../../core/base/system-path.ts';
 import { locate, parentOf } from '../../sqlite/import-export/folder-entries.ts';
-import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import { walk } from '../copy/disk.ts';
 import { ownFolderOf } from '../file/local-data.ts';
 import { isFolderOfFile, PathRecord } from '../file/path-record.ts';
@@ -48,11 +49,10 @@ function move(from: string, to: string, log: Log): void {
   try {
     // A standby that was killed has left a folder at its file's path.
     if (statOf(file)?.isDirectory() && fs.readdirSync(file).length === 0) fs.rmdirSync(file);
-    fs.renameSync(from, to);
+    renameDurably(systemHost, from, to);
   } finally {
     record.close();
   }
-  for (const folder of [from, to]) syncDirectory(dirname(folder));
   log('info', `the launcher's folder ${from} is now ${to}`);
 }
 

@@ -9,7 +9,7 @@ import {
   type Path,
 } from '../../sqlite/import-export/folder-entries.ts';
 import { chunkPagesOf } from '../../sqlite/import-export/page-tables.ts';
-import { accessIn, unlessGone } from '../copy/disk.ts';
+import { accessIn, mtimeIn, unlessGone } from '../copy/disk.ts';
 import { type Item, inodeOf, stamp } from '../copy/tree.ts';
 import { headerOf } from '../file/file-pages.ts';
 import type { NextBatch, ReadBlocks } from './next-batch.ts';
@@ -66,7 +66,7 @@ export class FileReader {
         ...accessIn(stat),
         size,
         block,
-        mtimeMs: Number(stat.mtimeMs),
+        mtimeMs: mtimeIn(stat),
       });
       if (from === 0 && wal === null) stamp(item, stat);
       return true;

@@ -8,7 +8,7 @@ import { hasCode } from '../../../core/base/files.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
 import { statAt } from '../copy/disk.ts';
-import { everyTenSeconds, Pace } from '../copy/steps.ts';
+import { everyTenSeconds, Pace, paced, type Steps } from '../copy/steps.ts';
 import { hasStamp, type Item, type Tree } from '../copy/tree.ts';
 import type { Changes } from '../launcher/site.ts';
 import type { Part } from '../state/page-writer.ts';
@@ -20,6 +20,9 @@ import { Surveyor } from './surveyor.ts';
 import { type Change, Watcher } from './watcher.ts';
 
 const MIB = 1024 * 1024;
+/** A deploy waits for it. */
+const LAST_AUDIT_MS = 300;
+const RECENT_MS = 600_000;
 const ROUNDS_UNSUSPENDED = 2;
 /** Beyond this, the application's answers wait anyway, and its further writes would make the next batch larger still. */
 const UNSUSPENDED_BYTES_MAX = 4 * MIB;
@@ -94,7 +97,7 @@ export class FolderReader implements Changes {
   }
 
   rescan(): void {
-    this.#watcher.isBlind = true;
+    this.beforeNextBatch(() => paced(this.#auditAll()));
   }
 
   /** No further answer passes. */
@@ -212,6 +215,22 @@ export class FolderReader implements Changes {
       this.#checkIsOpen();
       this.#onStaged(this.batch.stagedBytes);
     }
+  }
+
+  /** A write without an event usually follows the file's creation, so the recent files come first. */
+  *#auditAll(): Steps {
+    const { items } = this.#parts.tree;
+    const [until, since] = [
+      performance.now() + LAST_AUDIT_MS,
+      BigInt(Date.now() - RECENT_MS) * 1_000_000n,
+    ];
+    for (const wantsRecent of [true, false])
+      for (const item of items.values()) {
+        if (wantsRecent !== (item.changedNs ?? since) >= since) continue;
+        if (performance.now() > until) return;
+        this.audit(item);
+        yield;
+      }
   }
 
   #checkIsOpen(): void {

@@ -3,10 +3,12 @@
 
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
+import { renameDurably } from '../../../core/base/durable-files.ts';
 import type { Log } from '../../../core/base/log.ts';
+import { systemFiles } from '../../../core/base/system-files.ts';
+import { systemHost } from '../../../core/base/system-host.ts';
 import { isInside } from '../../../core/base/system-path.ts';
 import { locate, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
-import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
 import { makeFolder, OWNER_BITS, removeAt, statAt, unlock } from '../copy/disk.ts';
 import type { Mark } from '../copy/ready-copy.ts';
 import { lackingBytes } from '../copy/room.ts';
@@ -38,6 +40,8 @@ import { readFolder } from './read-folder.ts';
 
 /** Each attempt reads all entries. */
 const ROOM_RETRY_MS = 30_000;
+/** A placeholder follows the cluster's paths at most this often, because making it delays the log's syncs. */
+const PLACEHOLDER_MS = 30_000;
 
 export class LocalFolder extends LocalData implements DatabaseFile {
   readonly isFolder = true;
@@ -50,7 +54,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   mark: Mark | null = null;
   onCommitted: (batch: number) => void = () => {};
   #hashed = { stamp: '', hash: '' };
-  #placeholders = '';
+  #placeholder = { paths: '', keptUntil: 0 };
   #noRoom = { neededBytes: 0, retryAt: 0 };
 
   constructor(layout: Layout, log: Log) {
@@ -111,8 +115,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     unlock(path, '', statAt(path, '')!);
     await paced(removeAt(target));
     if (as !== 'ready') await this.#moveIgnored(path, copy.root);
-    fs.renameSync(path, target);
-    syncDirectory(this.folder);
+    renameDurably(systemHost, path, target);
     if (as === 'ready' || this.written !== null) copy.distrust(mark);
     if (mark !== null) copy.tree = this.written!.tree;
     this.written = null;
@@ -132,12 +135,18 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     this.record.write({ cluster, isFolder: true });
     // The user's empty folders stay for the application's first start.
     if (cluster === 0) return this.unblock();
-    const databases = this.layout.databases.map(one => pathIn(this.path, one));
-    const paths = placeholdersOf(this.copy.tree, databases);
-    if (paths.join('\0') === this.#placeholders && isPlaceholder(this.path)) return;
+    const isThere = isPlaceholder(this.path);
+    if (isThere && performance.now() < this.#placeholder.keptUntil) return;
+    const { tree } = this.copy;
+    const paths = placeholdersOf(
+      tree,
+      this.layout.databases.map(one => pathIn(this.path, one)),
+    );
+    if (isThere && paths.join('\0') === this.#placeholder.paths) return;
     await this.#free();
     makePlaceholder(this.path, paths);
-    this.#placeholders = paths.join('\0');
+    const keptUntil = tree.items.size === 0 ? 0 : performance.now() + PLACEHOLDER_MS;
+    this.#placeholder = { paths: paths.join('\0'), keptUntil };
   }
 
   unblock(): void {
@@ -168,7 +177,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     const { copy } = this;
     await this.#free();
     // A file that someone has taken out of the copy would otherwise be deleted in the cluster too.
-    copy.distrust();
+    copy.checkQuickly();
     const noRoom = await this.tryToCopy(() => copy.catchUp(() => stored));
     if (noRoom !== null) throw noRoom;
     stored.checkIsCurrent();
@@ -191,7 +200,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     if ((await this.find()).kind !== 'own') return false;
     // Otherwise the next start would adopt what a power loss has left of it.
     await syncFolder(this.path, this.layout.isIgnored);
-    syncDirectory(dirname(this.path));
+    systemFiles.syncDirectorySync(dirname(this.path));
     const left = { ...position, stamp: (await this.#contents()).stamp };
     this.record.write({ cluster: position.cluster, isFolder: true, left });
     return true;

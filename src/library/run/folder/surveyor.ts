@@ -8,7 +8,7 @@ import {
   type Path,
   parentOf,
 } from '../../sqlite/import-export/folder-entries.ts';
-import { accessIn, listAt, statAt, targetAt } from '../copy/disk.ts';
+import { accessIn, listAt, mtimeIn, statAt, targetAt } from '../copy/disk.ts';
 import { hasStamp, type Item, inodeOf } from '../copy/tree.ts';
 import { BLOCK_BYTES, type FileReader, type ReadSteps } from './file-reader.ts';
 import type { NextBatch } from './next-batch.ts';
@@ -70,7 +70,7 @@ export class Surveyor {
     let item = this.#byInode.get(inode) ?? unseen;
     if (item !== present) this.unname(path);
     if (item === undefined) {
-      const content = { size: 0, block: BLOCK_BYTES, mtimeMs: Number(stat.mtimeMs) };
+      const content = { size: 0, block: BLOCK_BYTES, mtimeMs: mtimeIn(stat) };
       item = batch.add({ kind: 'file', paths: [path], ...accessIn(stat), ...content });
     } else if (item !== present) {
       // The new name of a rename can be seen before the event of the old one is queued.

@@ -2,9 +2,10 @@
 
 import { randomUUID } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { open, rm } from 'node:fs/promises';
 import { invalid, wrongValue } from '../../../core/base/check-options.ts';
+import { renameDurably, writeSynced } from '../../../core/base/durable-files.ts';
+import { systemHost } from '../../../core/base/system-host.ts';
 import { type BackupBytes, BackupReader } from '../../node/backups/format.ts';
 import { partsOf } from '../../node/durable/durable-machine.ts';
 import { DURABLE_STATE, readImage, takeNames } from '../../node/formats/machine-image.ts';
@@ -12,7 +13,6 @@ import { isLocalError } from '../engine/failures.ts';
 import { sqlite } from '../native.ts';
 import { quoted } from '../sql/tokens.ts';
 import { Background } from '../storage/background.ts';
-import { syncDirectory, writeSynced } from '../storage/file-storage.ts';
 import { WITHOUT_RECORDS } from '../storage/storage.ts';
 import { type BackupPoint, imageAt } from './backup-point.ts';
 import { writeFolder } from './export-folder.ts';
@@ -60,13 +60,12 @@ export async function exportDatabase(
   const background = new Background();
   try {
     const image = isPoint(backup) ? imageAt(backup, `${partial}-replay`) : imageIn(backup);
-    await writeSynced(partial, databaseIn(image));
+    await writeSynced(systemHost, partial, { content: databaseIn(image) });
     await background.run(partial, WITHOUT_RECORDS);
     if (await background.run(partial, [[HAS_PAGES]])) await writeData(partial, compact);
     else await writeCompact(background, partial, compact);
     checkIsNew();
-    await rename(compact, target);
-    syncDirectory(dirname(target));
+    renameDurably(systemHost, compact, target);
   } finally {
     await background.close();
     for (const path of [partial, compact]) await rm(path, { force: true, recursive: true });
@@ -82,7 +81,7 @@ async function writeData(source: string, target: string): Promise<void> {
     const read = (file: Blocks, first: number) => readChunk(db, pointer.batch, file, first);
     if (pointer.format === FORMATS.file) {
       const chunks = chunksOf(pointer, first => read({ ...pointer, id: 0 }, first));
-      return await writeSynced(target, chunks);
+      return await writeSynced(systemHost, target, { content: chunks });
     }
     const entries = new Map<number, Entry | null>();
     let rows = readEntries(db, pointer.batch, { batch: 0, number: 0 });

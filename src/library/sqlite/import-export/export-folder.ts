@@ -4,6 +4,7 @@ import { link, mkdir, open, symlink, writeFile } from 'node:fs/promises';
 import {
   blocksOf,
   type Entry,
+  type Located,
   locate,
   type Path,
   parentOf,
@@ -24,7 +25,7 @@ export async function writeFolder(
   const folders = [...entries.values()].filter(entry => entry?.kind === 'folder');
   folders.sort((a, b) => a.paths[0]!.length - b.paths[0]!.length);
   const made = new Set<Path>(['']);
-  const at = (path: Path): Buffer => {
+  const at = (path: Path): Located => {
     // Otherwise a link could lead the path out of the folder.
     if (!made.has(parentOf(path))) throw new Error('the stored folder has a path without a parent');
     return locate(root, path);
@@ -37,7 +38,7 @@ export async function writeFolder(
   const write = async (): Promise<void> => {
     for (const [id, entry] of rest) {
       if (entry === null || entry.kind === 'folder') continue;
-      const [first, ...others] = entry.paths.map(at) as [Buffer, ...Buffer[]];
+      const [first, ...others] = entry.paths.map(at) as [Located, ...Located[]];
       if (entry.kind === 'link') {
         await symlink(Buffer.from(entry.target, 'latin1'), first);
         continue;

@@ -19,6 +19,7 @@ export interface FileEntry extends Access {
   readonly size: number;
   /** The bytes of each block but the last. */
   readonly block: number;
+  /** Exact to a microsecond. */
   readonly mtimeMs: number;
 }
 
@@ -35,6 +36,10 @@ export interface LinkEntry {
 
 export type Entry = FileEntry | FolderEntry | LinkEntry;
 
+/** The argument for node:fs. */
+export type Located = string | Buffer;
+
+const BEYOND_ASCII = /[^ -~]/;
 const OUTSIDE = /^\/|(^|\/)\.\.?(\/|$)/;
 
 /** A deleted entry leaves an empty row until its id is used again, so a standby learns of it at any later time. */
@@ -58,13 +63,13 @@ export function blocksOf(id: number, entry: FileEntry) {
   return { id, pageSize: entry.block, pageCount: blockCountOf(entry) };
 }
 
-/** The argument for utimes(). Half a millisecond more keeps its rounding from giving the previous one. */
+/** The argument for utimes(). Half a microsecond more keeps its rounding from giving the previous one. */
 export function secondsOf({ mtimeMs }: FileEntry): number {
-  return Math.max(0, mtimeMs + 0.5) / 1000;
+  return Math.max(0, mtimeMs + 0.0005) / 1000;
 }
 
 /** Only root can give a file away. A group that can't be kept gets no more rights than everybody has. */
-export function setAccess(at: Buffer, { mode, uid, gid }: Access, present?: Access): void {
+export function setAccess(at: Located, { mode, uid, gid }: Access, present?: Access): void {
   const isSame = present?.uid === uid && present.gid === gid;
   const hasGroup = isSame || chown(at, uid, gid) || chown(at, -1, gid);
   const given = hasGroup ? mode : mode & ~(0o070 & ~(mode << 3));
@@ -72,7 +77,7 @@ export function setAccess(at: Buffer, { mode, uid, gid }: Access, present?: Acce
 }
 
 /** Returns false if that is not allowed, or the file system has no owners. */
-export function chown(at: Buffer | string, uid: number, gid: number): boolean {
+export function chown(at: Located, uid: number, gid: number): boolean {
   try {
     chownSync(at, uid, gid);
     return true;
@@ -81,9 +86,9 @@ export function chown(at: Buffer | string, uid: number, gid: number): boolean {
   }
 }
 
-/** The argument for node:fs. */
-export function locate(root: string, path: Path): Buffer {
-  return Buffer.concat([Buffer.from(root), Buffer.from(path === '' ? '' : `/${path}`, 'latin1')]);
+export function locate(root: string, path: Path): Located {
+  if (!BEYOND_ASCII.test(path)) return path === '' ? root : `${root}/${path}`;
+  return Buffer.concat([Buffer.from(`${root}/`), Buffer.from(path, 'latin1')]);
 }
 
 export function childOf(folder: Path, name: string): Path {
@@ -99,5 +104,5 @@ export function pathOfText(text: string): Path {
 }
 
 export function textOfPath(path: Path): string {
-  return Buffer.from(path, 'latin1').toString();
+  return BEYOND_ASCII.test(path) ? Buffer.from(path, 'latin1').toString() : path;
 }

@@ -6,11 +6,7 @@
 import * as fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
-import {
-  type Content,
-  renameDurably,
-  writeSynced as writeSyncedOn,
-} from '../../../core/base/durable-files.ts';
+import { renameDurably, writeSynced } from '../../../core/base/durable-files.ts';
 import { stoppedError } from '../../../core/base/errors.ts';
 import { FilePlace } from '../../../core/base/system-file-place.ts';
 import { systemFiles } from '../../../core/base/system-files.ts';
@@ -265,7 +261,7 @@ export class FileStorage implements DatabaseStorage {
     const incoming = this.temporaryFile();
     const old = this.temporaryFile();
     try {
-      await writeSyncedOn(systemHost, incoming, { content: bytes, signal: this.#closing.signal });
+      await writeSynced(systemHost, incoming, { content: bytes, signal: this.#closing.signal });
       await this.#background.run(incoming, replaceRecords(records));
       await this.#whenIdle(() => this.#swap(incoming, old));
     } finally {
@@ -341,12 +337,4 @@ function tracked<T>(all: Set<Promise<unknown>>, work: Promise<T>): Promise<T> {
   const ended: Promise<unknown> = work.catch(() => {}).then(() => all.delete(ended));
   all.add(ended);
   return work;
-}
-
-export function writeSynced(path: string, content: Content['content']): Promise<void> {
-  return writeSyncedOn(systemHost, path, { content });
-}
-
-export function syncDirectory(directory: string): void {
-  systemFiles.syncDirectorySync(directory);
 }

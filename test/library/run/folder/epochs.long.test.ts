@@ -140,6 +140,20 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(folders[0].costliestPaths()[0]).toMatchObject({ path: 'new/log', batches: 4 });
   });
 
+  test('a succession in a hurry still finds a file that was taken out of the copy', async () => {
+    const { folders, start, current } = await world();
+    const [one, two] = folders;
+    const run = await start(one);
+    for (const name of ['a', 'b']) fs.writeFileSync(join(one.path, name), name);
+    await run.serve();
+    await two.follow(current);
+    fs.renameSync(join(two.folder, 'ready/a'), join(two.folder, 'ready/c'));
+    let now = performance.now();
+    using _ = vi.spyOn(performance, 'now').mockImplementation(() => (now += 1000));
+    await two.write(current(), 1);
+    expect(describeFolder(two.path)).toEqual(describeFolder(one.path));
+  });
+
   test('rule 30: the last batch has a write for which there was no event', async () => {
     const { folder, folders, start, current } = await world();
     const run = await start(folders[0]);

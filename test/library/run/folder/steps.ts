@@ -102,7 +102,7 @@ export function describeFolder(root: string, { hasTimes = false } = {}): string[
         const hash = createHash('md5')
           .update(fs.readFileSync(at(root, path)))
           .digest('hex');
-        const time = hasTimes ? Math.floor(stat.mtimeMs) : '';
+        const time = hasTimes ? fs.lstatSync(at(root, path), { bigint: true }).mtimeNs / 1000n : '';
         return `${path} ${mode} ${stat.size} ${hash} ${firstNames.getOrInsert(stat.ino, path)} ${time}`;
       });
   return linesIn('');

@@ -1,5 +1,5 @@
 // A model of a machine with an application and its file, in virtual time. A file is a list of pages, each of which has one
-// number. The first page is a counter.
+// number. The first page is a counter. A folder is modelled as that one file with an entry.
 
 import { type Clock, pause } from '../../../src/core/base/clock.ts';
 import type { Found, Position } from '../../../src/library/run/decisions/found-file.ts';
@@ -10,11 +10,16 @@ import type {
   Exit,
   PathCost,
   Site,
-  StoredFile,
+  StoredPages,
   Unready,
 } from '../../../src/library/run/launcher/site.ts';
 import type { Part } from '../../../src/library/run/state/page-writer.ts';
-import type { Page } from '../../../src/library/sqlite/import-export/page-tables.ts';
+import { encodeEntry } from '../../../src/library/sqlite/import-export/folder-entries.ts';
+import {
+  entryNumberOf,
+  FOLDER_SIZE,
+  type Page,
+} from '../../../src/library/sqlite/import-export/page-tables.ts';
 import type { Dice } from '../../support/dice.ts';
 
 export type Image = readonly number[];
@@ -40,6 +45,8 @@ export class Disk {
   isBlocked = false;
   record: { cluster: number; leftAt: Position | null } = { cluster: 0, leftAt: null };
   reached = 0;
+  /** Once it is set, the launchers of this machine have --dir and --files-from. */
+  filesFrom: number | undefined;
   /** The time that the next update of the copy takes. */
   followMs = 0;
   readonly moved = new Map<string, Image>();
@@ -53,26 +60,33 @@ export class Disk {
   }
 }
 
-export function imageOf(stored: StoredFile): Image {
-  if (stored.pageCount === 0) return [];
-  const bytes = Buffer.from(stored.chunk(1));
-  return Array.from({ length: stored.pageCount }, (_, i) => bytes.readUInt32BE(i * PAGE_SIZE));
+export function imageOf(stored: StoredPages): Image {
+  const entry = stored.isFolder ? stored.entriesAfter({ batch: 0, number: 0 }).at(-1)!.entry : null;
+  const pageCount = entry?.kind === 'file' ? entry.size / PAGE_SIZE : stored.pageCount;
+  stored.checkIsCurrent();
+  const bytes = Buffer.from(stored.blocks({ id: 0, pageSize: PAGE_SIZE, pageCount }, 1));
+  return Array.from({ length: pageCount }, (_, i) => bytes.readUInt32BE(i * PAGE_SIZE));
 }
 
-async function* partsOf(from: Image, to: Image): AsyncGenerator<Part, void> {
+async function* partsOf(from: Image, to: Image, disk: Disk): AsyncGenerator<Part, void> {
   const pages = to.flatMap((value, i): Page[] => {
     const bytes = Buffer.alloc(PAGE_SIZE);
     bytes.writeUInt32BE(value);
     return from[i] === value ? [] : [[i + 1, bytes]];
   });
   while (pages.length > PART_PAGES) yield { pages: pages.splice(0, PART_PAGES) };
-  yield { pages, size: { pageSize: PAGE_SIZE, pageCount: to.length } };
+  if (disk.filesFrom === undefined)
+    return yield { pages, size: { pageSize: PAGE_SIZE, pageCount: to.length } };
+  const sizes = { size: to.length * PAGE_SIZE, block: PAGE_SIZE, mtimeMs: 0 };
+  const entry = encodeEntry({ kind: 'file', paths: ['db'], mode: 0, uid: 0, gid: 0, ...sizes });
+  pages.push([entryNumberOf(0), entry]);
+  yield { pages, size: FOLDER_SIZE, shrinks: to.length < from.length };
 }
 
 export class ModelSite implements Site, DatabaseFile {
   readonly file = this;
   readonly path = 'data.db';
-  readonly isFolder = false;
+  readonly isFolder: boolean;
   readonly database = this.path;
   readonly folder = 'data.db.kontiki';
   lacksRoom: string | null = null;
@@ -86,6 +100,7 @@ export class ModelSite implements Site, DatabaseFile {
   readonly #release: string;
 
   constructor(disk: Disk, world: World, node: number, release: string) {
+    this.isFolder = disk.filesFrom !== undefined;
     this.#disk = disk;
     this.#world = world;
     this.#node = node;
@@ -142,12 +157,19 @@ export class ModelSite implements Site, DatabaseFile {
     this.disk.isBlocked = false;
   }
 
-  read(source: string, stored: StoredFile): AsyncIterable<Part> {
+  read(source: string, stored: StoredPages): AsyncIterable<Part> {
     const image = source === this.path ? this.disk.file!.image : this.disk.moved.get(source)!;
-    return partsOf(imageOf(stored), image);
+    return partsOf(imageOf(stored), image, this.disk);
   }
 
-  async keep(stored: StoredFile): Promise<string> {
+  readBeside(stored: StoredPages): AsyncIterable<Part> {
+    const { disk } = this;
+    if (disk.filesFrom !== this.#node || disk.file === null)
+      this.#world.violations.push('the cluster gains other files than those that were named');
+    return partsOf(imageOf(stored), imageOf(stored), disk);
+  }
+
+  async keep(stored: StoredPages): Promise<string> {
     this.disk.moved.set('replaced', imageOf(stored));
     return 'replaced';
   }
@@ -158,12 +180,14 @@ export class ModelSite implements Site, DatabaseFile {
     if (followMs > 0) await pause(this.#world.clock, followMs);
   }
 
-  async write(stored: StoredFile, cluster: number): Promise<void> {
+  async write(stored: StoredPages, cluster: number): Promise<void> {
     const { clock, dice, images, violations } = this.#world;
     await pause(clock, dice.between(0, 30));
     const image = imageOf(stored);
     if (image.length > 0 && !images.has(image.join()))
       violations.push(`the cluster has a file that no ready application has had: ${image}`);
+    if (stored.batch > 0 && stored.isFolder !== this.isFolder)
+      violations.push('an application starts on the other kind of data');
     this.#checkIsFree();
     const file = image.length === 0 ? null : { image, isOwn: true };
     Object.assign(this.disk, { file, isBlocked: false, record: { cluster, leftAt: null } });
@@ -249,9 +273,10 @@ export class ModelApplication implements Application {
     return this.isReadingUpload;
   }
 
-  async attach(stored: StoredFile): Promise<Changes> {
+  async attach(stored: StoredPages): Promise<Changes> {
     const application = this;
-    const file = this.#disk.file!;
+    const disk = this.#disk;
+    const file = disk.file!;
     let sent = imageOf(stored);
     return {
       get hasChanges() {
@@ -261,7 +286,7 @@ export class ModelApplication implements Application {
       async *take() {
         const from = sent;
         sent = file.image;
-        if (from !== sent) yield* partsOf(from, sent);
+        if (from !== sent) yield* partsOf(from, sent, disk);
       },
     };
   }

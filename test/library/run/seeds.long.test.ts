@@ -1,8 +1,11 @@
 // Launchers under seeded faults in virtual time. Clients see one counter, the cluster only ever has a file that a ready
-// application has had, no file of the user is deleted, and the application serves again once the faults have ended.
+// application has had, no file of the user is deleted, and the application serves again once the faults have ended. With
+// even seeds, the cluster gains a folder meanwhile.
 
 import { describe, expect, test } from 'vitest';
 import { pause, waitAtMost } from '../../../src/core/base/clock.ts';
+import { RunState } from '../../../src/library/run/state/run-state.ts';
+import { FORMATS } from '../../../src/library/sqlite/import-export/page-tables.ts';
 import { checkLinearizable, counterModel } from '../../../src/verify/check/index.ts';
 import { giveCrashHints } from '../../support/crash-hints.ts';
 import { seedRange } from '../../support/proof.ts';
@@ -67,8 +70,20 @@ async function simulate(seed: number): Promise<string[]> {
     machine => Object.assign(application(machine) ?? {}, { isOverwritten: true }),
     machine => world.deploy(machine, dice.pick(['v1', 'v2', 'v3', 'broken'])),
   ];
+  const withoutDir = seed % 2 === 0 ? [...machines] : [];
+  const source = machines[seed % 3]!;
+  const giveDir = async (machine: Machine) => {
+    await world.stop(machine);
+    // The folder has another path than the file had.
+    if (machine.disk.file !== null) machine.disk.moved.set('earlier path', machine.disk.file.image);
+    Object.assign(machine.disk, { filesFrom: source.id, file: null, isBlocked: false });
+    putFile(machine, [600_000, machine.id]);
+    await world.start(machine);
+  };
   for (let i = 0; i < FAULTS; i++) {
     await wait(2000);
+    const hasServed = world.history.some(({ outcome }) => outcome === 'ok');
+    if (withoutDir.length > 0 && hasServed && dice.chance(0.5)) await giveDir(withoutDir.pop()!);
     // The fault may hit a move of the application, which then fails.
     if (dice.chance(0.4)) {
       dice
@@ -80,6 +95,9 @@ async function simulate(seed: number): Promise<string[]> {
     await dice.pick(faults)((dice.chance(0.7) && world.active) || dice.pick(machines));
   }
 
+  for (const machine of withoutDir) await giveDir(machine);
+  // As the status asks, if the named node was left out of a deploy.
+  if (seed % 2 === 0) await world.deploy(source, 'v5');
   for (const machine of machines)
     if (machine.release === 'broken') await world.deploy(machine, 'v4');
   // A new release that the faults have ended twice waits for its operator, as one that crashes by itself does.
@@ -105,6 +123,8 @@ async function simulate(seed: number): Promise<string[]> {
   const verdict = checkLinearizable(world.history, counterModel()).verdict;
   if (verdict !== 'legal') violations.push(`the history is ${verdict}`);
   if (world.rowsAt(last) !== world.storedAt(last).length) violations.push('rows are left over');
+  if (seed % 2 === 0 && new RunState(world.cluster.node(last.id)).pointer.format !== FORMATS.folder)
+    violations.push('the cluster has not gained its folder');
   for (const [{ disk }, image] of usersFiles) {
     const kept = [...disk.moved].filter(([name]) => name !== 'ready').map(([, one]) => one);
     if (!kept.includes(image)) violations.push(`a file of the user is lost: ${image}`);

@@ -112,6 +112,7 @@ export class VirtualLaunchers implements World {
       startMs: this.startMs,
       stopMs: STOP_MS,
       newKey,
+      filesFrom: disk.filesFrom === undefined ? undefined : { id: disk.filesFrom, name: 'named' },
     };
     const probe = async ({ port }: { port: number }) => {
       await pause(this.clock, 2);
@@ -168,7 +169,7 @@ export class VirtualLaunchers implements World {
   }
 
   rowsAt({ id }: Machine): number {
-    const count = 'SELECT count(*) AS n FROM kontiki_run_pages';
+    const count = 'SELECT count(*) AS n FROM kontiki_run_pages WHERE number > 0';
     return this.cluster.node(id).localRead(({ db }) => db.prepare<{ n: number }>(count).get()!.n);
   }
 

@@ -40,7 +40,7 @@ export function misfitText(fit: Fit, filesFrom: string): string | null {
     case 'awaitsUpgrade':
       return '--dir takes effect once every member runs this release of Kontiki, and is connected. Update the others.';
     case 'awaitsFiles':
-      return `the cluster has only the database so far. It gains the folder once ${filesFrom} is restarted with --dir and --files-from too.`;
+      return `the cluster has only the database so far. It gains the folder once ${filesFrom} runs with --dir, --files-from and the current release.`;
     case 'needsDir':
       return 'the cluster replicates a folder, so --file alone would lose the other files. Start this node with --dir.';
     case 'needsFile':

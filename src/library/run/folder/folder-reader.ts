@@ -6,7 +6,7 @@
 
 import { hasCode } from '../../../core/base/files.ts';
 import type { Log } from '../../../core/base/log.ts';
-import { type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
+import { type Access, type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
 import { statAt } from '../copy/disk.ts';
 import { everyTenSeconds, Pace, paced, type Steps } from '../copy/steps.ts';
 import { hasStamp, type Item, type Tree } from '../copy/tree.ts';
@@ -34,6 +34,7 @@ export interface FolderReaderParts {
   readonly readBlocks: ReadBlocks;
   readonly queueSize: number | null;
   readonly log: Log;
+  readonly rootAccess?: Access | undefined;
   isIgnored(path: Path): boolean;
   onlyAppends(path: Path): boolean;
   /** Stops the application until the promise resolves. */
@@ -60,7 +61,7 @@ export class FolderReader implements Changes {
 
   /** It watches the folder at once, so a folder that has just been checked needs no scan. */
   constructor(parts: FolderReaderParts) {
-    const { root, tree, readBlocks, isIgnored } = parts;
+    const { root, tree, readBlocks, isIgnored, rootAccess } = parts;
     const batch = new NextBatch(tree, (path, bytes) => {
       if (!this.databases.has(path)) parts.onCost(path, bytes);
     });
@@ -76,7 +77,7 @@ export class FolderReader implements Changes {
     this.#watcher = watcher;
     this.#files = new FileReader({ ...parts, batch });
     const [files, reserved] = [this.#files, this.databases];
-    this.#surveyor = new Surveyor({ root, batch, watcher, files, reserved, isIgnored });
+    this.#surveyor = new Surveyor({ root, batch, watcher, files, reserved, isIgnored, rootAccess });
     watcher.isBlind = (tree.at('')?.inode ?? null) === null;
     try {
       if (!watcher.isBlind) this.#watchTree();

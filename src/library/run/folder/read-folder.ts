@@ -1,7 +1,7 @@
 // Reads a folder on which no application runs as one batch: the first data of a cluster, or a replacement.
 
 import type { Log } from '../../../core/base/log.ts';
-import type { FileEntry } from '../../sqlite/import-export/folder-entries.ts';
+import type { FileEntry, FolderEntry } from '../../sqlite/import-export/folder-entries.ts';
 import { accessIn, statAt } from '../copy/disk.ts';
 import { newsAfter } from '../copy/ready-copy.ts';
 import { paced } from '../copy/steps.ts';
@@ -35,7 +35,10 @@ export async function* readFolder(given: FolderSource): AsyncGenerator<Part, voi
   const [entries] = stored.batch === 0 ? [new Map()] : await paced(newsAfter(0, () => stored));
   const tree = new Tree();
   if (stored.isFolder) for (const [id, entry] of entries) tree.set(id, entry);
+  // An export is private, and the application may run as another user.
+  const root = source === layout.path ? undefined : (tree.at('')?.entry as FolderEntry | undefined);
   const reader = new FolderReader({
+    rootAccess: root && { mode: root.mode, uid: root.uid, gid: root.gid },
     ...{ root: source, tree, isIgnored, log, queueSize: systemQueueSize() },
     ...{ readBlocks: stored.stagedBlocks, onlyAppends: () => false, suspend() {}, onCost() {} },
     onChanged(round) {

@@ -3,6 +3,7 @@
 
 import type { BigIntStats } from 'node:fs';
 import {
+  type Access,
   type Entry,
   type FileEntry,
   type Path,
@@ -30,6 +31,8 @@ export interface SurveyorParts {
   readonly watcher: Watcher;
   readonly files: FileReader;
   readonly reserved: Reserved;
+  /** Takes the place of the folder's own. */
+  readonly rootAccess: Access | undefined;
   isIgnored(path: Path): boolean;
 }
 
@@ -133,7 +136,8 @@ export class Surveyor {
   *#examineFolder(path: Path, stat: BigIntStats, why: Change | 'listed'): ReadSteps {
     const { root, batch, watcher, isIgnored } = this.#parts;
     if (isIgnored(parentOf(path))) return this.unname(path);
-    const item = this.#name(path, { kind: 'folder', paths: [path], ...accessIn(stat) });
+    const access = (path === '' && this.#parts.rootAccess) || accessIn(stat);
+    const item = this.#name(path, { kind: 'folder', paths: [path], ...access });
     const hasSameInode = item.inode === inodeOf(stat);
     if (path === '' && item.inode !== null && !hasSameInode) throw replacedError(root);
     item.inode = inodeOf(stat);

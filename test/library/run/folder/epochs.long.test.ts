@@ -104,6 +104,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
       await writer.write(folders[0].read(other, current()));
       await start(folders[0]);
       expect(describeFolder(folders[0].path)).toEqual(describeFolder(other));
+      expect(fs.statSync(folders[0].path).mode).toBe(fs.statSync(folders[1].path).mode);
     },
   );
 

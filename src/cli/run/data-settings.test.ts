@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { checkConfirmed } from '../../library/run/data.ts';
+import { type DataFlags, dataSettingsOf } from './data-settings.ts';
+
+const settings = (flags: Partial<DataFlags>, env = {}) =>
+  dataSettingsOf({ fileOnly: false, ...flags }, env);
+
+test('variables give lists as people type them, and flags come first', () => {
+  const env = {
+    ...{ KONTIKI_DIR: '"data" ', KONTIKI_FILE: 'data/a.db, data/b.db,' },
+    KONTIKI_IGNORE: "logs,'**/*.{log,tmp}'\ncache",
+  };
+  expect(settings({}, env)).toEqual({
+    ...{ dir: 'data', files: ['data/a.db', 'data/b.db'] },
+    ignored: ['logs', '**/*.{log,tmp}', 'cache'],
+  });
+  expect(settings({ file: ['data/c.db'] }, env)).toMatchObject({ files: ['data/c.db'] });
+});
+
+test.each<[Partial<DataFlags>, string]>([
+  [{}, 'Give --dir'],
+  [{ file: ['a', 'b'] }, 'Several files need --dir'],
+  [{ file: ['a'], ignore: ['b'] }, '--ignore needs --dir'],
+  [{ dir: 'a', fileOnly: true }, 'Remove --file-only'],
+])('refuses %j', (flags, text) => {
+  expect(() => settings(flags)).toThrow(text);
+});
+
+test('a single file needs a confirmation with peers or backups', () => {
+  expect(() => checkConfirmed(settings({ file: ['a'] }), true)).toThrow('add --file-only');
+  checkConfirmed(settings({ file: ['a'] }), false);
+  checkConfirmed(settings({ file: ['a'] }, { KONTIKI_FILE_ONLY: 'true' }), true);
+});

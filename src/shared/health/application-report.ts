@@ -129,6 +129,7 @@ export function applicationProblems(
   context: ProblemContext,
   { waitsFor, release, traffic }: ApplicationStatus,
   onlyOn: readonly LauncherMember[] | false,
+  step = `Restart the other nodes with the release ${JSON.stringify(release)}.`,
 ): Problem[] {
   if (waitsFor !== null) return [makeProblem(context, 'APPLICATION_DOWN', { detail: waitsFor })];
   const slowing = traffic.paths
@@ -138,6 +139,6 @@ export function applicationProblems(
       return makeProblem(context, 'FILE_SLOWS_ANSWERS', { subject: path, detail });
     });
   if (onlyOn === false) return slowing;
-  const detail = `It can run only on ${onlyOn.map(({ name }) => name).join(' and ')}. Restart the other nodes with the release ${JSON.stringify(release)}.`;
+  const detail = `It can run only on ${onlyOn.map(({ name }) => name).join(' and ')}. ${step}`;
   return [makeProblem(context, 'ROLLOUT_UNFINISHED', { detail }), ...slowing];
 }

@@ -69,6 +69,8 @@ export interface ApplicationFacts
   readonly holder: number | null;
   /** The ids of the members whose release may run. Missing if that holds for all. */
   readonly runsOn?: readonly number[];
+  /** What lets it run on the others, unless that is the serving release. */
+  readonly runsOnStep?: string;
   /** By the ids of the members. */
   readonly launchers: Readonly<
     Record<number, { readonly release: string; readonly hasBackups: boolean }>

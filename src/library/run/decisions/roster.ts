@@ -24,6 +24,8 @@ export interface Address {
 export interface LauncherRecord {
   readonly release: string;
   readonly hasBackups: boolean;
+  /** Its patterns of --ignore. Absent without --dir. */
+  readonly ignored?: readonly string[] | undefined;
   /** Its last release that has served on some node. Null if that is unknown. */
   readonly proven: string | null;
   /** Its release has failed since the launcher started. */
@@ -85,7 +87,7 @@ export const EMPTY_ROSTER: Roster = {
 /** A launcher has started. All offers end, because their launchers may have stopped, and the files changed since. */
 export function registered(
   id: NodeId,
-  { release, hasBackups }: Pick<LauncherRecord, 'release' | 'hasBackups'>,
+  { release, hasBackups, ignored }: Pick<LauncherRecord, 'release' | 'hasBackups' | 'ignored'>,
   members: readonly NodeId[],
 ): RosterChange {
   return roster => {
@@ -97,7 +99,7 @@ export function registered(
       return other === undefined ? [] : [[member, { ...other, offer: undefined }] as const];
     });
     const proven = isProven ? release : (known?.proven ?? null);
-    const own: LauncherRecord = { release, hasBackups, proven };
+    const own: LauncherRecord = { release, hasBackups, proven, ...(ignored && { ignored }) };
     const serving = roster.serving?.node === id ? null : roster.serving;
     const launchers = { ...Object.fromEntries(others), [id]: own };
     const isDeploy = known !== undefined && known.release !== release;

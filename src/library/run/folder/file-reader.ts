@@ -45,11 +45,23 @@ export class FileReader {
   }
 
   /** Returns false if the path has become something else. An event is then on its way. */
-  *read(path: Path, item: Item): ReadSteps<boolean> {
+  *read(path: Path, item: Item, seen: fs.BigIntStats): ReadSteps<boolean> {
     const { root, batch } = this.#parts;
     if (batch.isUnlanded(item.id)) yield 'land';
     batch.touch(item.id);
     item.changedNs = null;
+    // An empty file need not be readable, as tar's placeholder for a link is not.
+    if (seen.size === 0n) {
+      this.#wals.forget(item);
+      batch.set(item.id, {
+        ...(item.entry as FileEntry),
+        ...accessIn(seen),
+        size: 0,
+        mtimeMs: mtimeIn(seen),
+      });
+      stamp(item, seen);
+      return true;
+    }
     const file = unlessGone(() => fs.openSync(locate(root, path), OPEN_FLAGS));
     if (file === null) return false;
     try {

@@ -56,6 +56,7 @@ export class FolderAttachment implements Attachment {
       onChanged: round => this.#warnOfWriter(round),
       onCost: (path, bytes) => folder.costs.add(path, bytes),
     });
+    folder.addMadeFolders();
     folder.onCommitted = batch => {
       this.#reader.batch.committed();
       folder.mark = { batch, generation: stored.generation };

@@ -11,6 +11,7 @@ import {
 } from '../../sqlite/import-export/folder-entries.ts';
 import { accessIn, listAt, removeAt, statAt, targetAt, unlock, walk } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
+import type { Tree } from '../copy/tree.ts';
 
 const SYNCERS = 4;
 
@@ -51,6 +52,7 @@ export function* hashOf(
     yield;
     if (!stat.isFile()) continue;
     hash.update(`${path}\0${stat.size}\0`);
+    if (stat.size === 0n) continue;
     const file = fs.openSync(locate(root, path), 'r');
     try {
       for (let length = fs.readSync(file, buffer); length > 0; length = fs.readSync(file, buffer)) {
@@ -74,7 +76,9 @@ export function foldersOf(root: string, isIgnored: IsIgnored): FolderEntry[] {
 }
 
 export async function syncFolder(root: string, isIgnored: IsIgnored): Promise<void> {
-  const paths = walk(root, isIgnored).filter(([, stat]) => stat.isFile() || stat.isDirectory());
+  const paths = walk(root, isIgnored).filter(
+    ([, stat]) => (stat.isFile() && stat.size > 0n) || stat.isDirectory(),
+  );
   const sync = async (path: Path): Promise<void> => {
     await using file = await open(locate(root, path), 'r');
     await file.sync();
@@ -103,6 +107,26 @@ export function* moveIgnored(
       fs.renameSync(locate(from, path), locate(to, path));
     }
   }
+}
+
+/** Gives each ignored file of the tree a second name in another folder, and returns their paths. */
+export function* linkIgnored(
+  tree: Tree,
+  from: string,
+  to: string,
+  isIgnored: IsIgnored,
+): Steps<Path[]> {
+  const linked: Path[] = [];
+  for (const { entry } of tree.items.values()) {
+    yield;
+    for (const path of entry.kind === 'file' ? entry.paths.filter(isIgnored) : []) {
+      yield* makeParents(to, parentOf(path));
+      yield* removeAt(to, path);
+      fs.linkSync(locate(from, path), locate(to, path));
+      linked.push(path);
+    }
+  }
+  return linked;
 }
 
 function* makeParents(root: string, folder: Path): Steps {

@@ -274,6 +274,6 @@ export class FolderReader implements Changes {
 function explained(error: unknown): unknown {
   if (!hasCode(error, 'EACCES', 'EPERM')) return error;
   return new Error(
-    `the launcher may not read ${(error as NodeJS.ErrnoException).path}, so it can't replicate it. Run it as the application's user or as root, or give that path to --ignore`,
+    `the launcher may not read ${(error as NodeJS.ErrnoException).path}, so it can't replicate it. Let the application keep it readable, run the launcher as a user who may read it, or give that path to --ignore`,
   );
 }

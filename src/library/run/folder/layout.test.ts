@@ -20,6 +20,9 @@ test.each<[Partial<FolderSettings>, string]>([
   [{ ignored: ['**'] }, 'the whole folder'],
   [{ ignored: ['./'] }, 'the whole folder'],
   [{ ignored: ['no-data/logs'] }, "Write --ignore 'logs'"],
+  [{ ignored: ['tmp/*', '!tmp/keep'] }, 'no exceptions'],
+  [{ ignored: ['cache,sessions'] }, 'Repeat the flag'],
+  [{ ignored: ['/no-logs'] }, "write --ignore 'no-logs'"],
   [{ ignored: ['../cache.db'] }, 'an absolute path'],
   [{ dir: '/dev' }, 'is a mount point'],
 ])('rule 28: refuses %j', (given, text) => {
@@ -37,7 +40,6 @@ test.each([
   ['*.log', ['a.log', '.a.log'], ['uploads/a.log']],
   ['**/*.{log,tmp}', ['a.log', 'b/ä.tmp'], ['a.logs']],
   ['cache.db', ['cache.db-wal', 'cache.db-journal'], ['cache.db2']],
-  ['!keep', ['!keep'], ['other']],
   ['bücher', ['bücher/a'], []],
 ])('--ignore %s', (pattern, ignored, kept) => {
   const { isIgnored } = layout({ ignored: [pattern] });

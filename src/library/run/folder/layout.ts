@@ -24,7 +24,8 @@ export interface Layout {
   readonly path: string;
   /** Absolute. A link within the folder is followed only once the application runs. */
   readonly databases: readonly string[];
-  readonly ignoresAny: boolean;
+  /** The patterns of --ignore within the folder. */
+  readonly ignored: readonly string[];
   /** True also for everything in an ignored folder. */
   isIgnored(path: Path): boolean;
   /** For the absolute path of a file beyond the folder. */
@@ -55,7 +56,8 @@ export function layoutOf(
       [targetOf(resolve(given)), path],
     ].flatMap(([one, root]) => (isInside(one!, root!) ? relative(root!, one!) : []))[0];
   const patterns = ignored.map(one => patternOf(one, dir, insideOf));
-  const matches = matcherOf(patterns.filter(one => !isAbsolute(one)));
+  const within = [...new Set(patterns.filter(one => !isAbsolute(one)))].sort();
+  const matches = matcherOf(within);
   const databases = files.map(file => {
     const inside = insideOf(file);
     if (!inside) throw invalid(`--file ${file} must be inside --dir ${dir}.`);
@@ -63,8 +65,8 @@ export function layoutOf(
     return resolve(path, inside);
   });
   return {
-    ...{ path, databases: [...new Set(databases)], ignoresAny: patterns.length > 0 },
-    isIgnored: one => patterns.length > 0 && one !== '' && matches(textOfPath(one)),
+    ...{ path, databases: [...new Set(databases)], ignored: within },
+    isIgnored: one => within.length > 0 && one !== '' && matches(textOfPath(one)),
     mayBeLost: matcherOf(patterns.filter(one => isAbsolute(one))),
   };
 }
@@ -81,6 +83,19 @@ function patternOf(
 ): string {
   const pattern = normalize(given).replace(/(?<=.)\/$/, '');
   const inside = isAbsolute(pattern) ? insideOf(pattern) : pattern;
+  if (given.startsWith('!'))
+    throw invalid(
+      `--ignore has no exceptions such as ${given}. List only the paths that may be lost.`,
+    );
+  if (given.replace(/\{[^{}]*\}/g, '').includes(','))
+    throw invalid(
+      `--ignore ${given} is one pattern. Repeat the flag for each, or write ? for a comma.`,
+    );
+  const [, top = ''] = pattern.split('/');
+  if (inside === undefined && !fs.existsSync(`/${top}`))
+    throw invalid(
+      `--ignore ${given} is an absolute path that does not exist. For a path in --dir, write --ignore '${pattern.slice(1)}'.`,
+    );
   if (inside === undefined) return pattern;
   if (/^[.*/]*$/.test(inside) && inside !== '.*')
     throw invalid(
@@ -96,7 +111,7 @@ function patternOf(
 
 function matcherOf(patterns: readonly string[]): (path: string) => boolean {
   const all = patterns.flatMap(one => [one, `${one}/**`]);
-  const matches = picomatch(all, { dot: true, nonegate: true });
+  const matches = picomatch(all, { dot: true });
   return path => matches(path) || (SIDE_FILE.test(path) && matches(path.replace(SIDE_FILE, '')));
 }
 

@@ -8,8 +8,14 @@ import type { Log } from '../../../core/base/log.ts';
 import { systemFiles } from '../../../core/base/system-files.ts';
 import { systemHost } from '../../../core/base/system-host.ts';
 import { isInside } from '../../../core/base/system-path.ts';
-import { locate, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
-import { makeFolder, OWNER_BITS, removeAt, statAt, unlock } from '../copy/disk.ts';
+import {
+  type FolderEntry,
+  locate,
+  type Path,
+  parentOf,
+  textOfPath,
+} from '../../sqlite/import-export/folder-entries.ts';
+import { makeFolder, OWNER_BITS, removeAt, statAt, unlock, walk } from '../copy/disk.ts';
 import type { Mark } from '../copy/ready-copy.ts';
 import { lackingBytes } from '../copy/room.ts';
 import { everyTenSeconds, paced } from '../copy/steps.ts';
@@ -24,6 +30,7 @@ import {
   contentsOf,
   foldersOf,
   hashOf,
+  linkIgnored,
   moveIgnored,
   removeEmpty,
   syncFolder,
@@ -53,6 +60,8 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   /** The batch of the written tree, while an epoch follows the folder and afterwards. */
   mark: Mark | null = null;
   onCommitted: (batch: number) => void = () => {};
+  /** The empty folders that were at the path of a standby, as from `mkdir -p` in its start script. */
+  readonly #madeFolders = new Map<Path, FolderEntry>();
   #hashed = { stamp: '', hash: '' };
   #placeholder = { paths: '', keptUntil: 0 };
   #noRoom = { neededBytes: 0, retryAt: 0 };
@@ -188,7 +197,16 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     fs.renameSync(copy.root, this.path);
     this.written = { stored, tree };
     this.mark = stored;
+    await this.#keepIgnored(tree, stored.batch);
     lockFolders(this.path, tree);
+  }
+
+  /** Call it once the folder is watched, and before the application starts. */
+  addMadeFolders(): void {
+    const { path } = this;
+    for (const [one, entry] of this.#madeFolders)
+      if (statAt(path, one) === null && statAt(path, parentOf(one))?.isDirectory())
+        Array.from(makeFolder(path, entry));
   }
 
   override reached(batch: number): void {
@@ -216,11 +234,16 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     if (isInside(source, this.path) || isInside(this.path, source) || source === this.copy.root)
       throw new Error(`${source} must be apart from the application's own folder`);
     const paths = this.layout.databases.map(one => pathIn(this.path, one));
-    const missing = paths.find(path => !statOf(join(source, textOfPath(path)))?.size);
+    const missing = paths.find(path => {
+      const database = statOf(join(source, textOfPath(path)));
+      return !database?.isFile() || database.size === 0;
+    });
     if (missing !== undefined)
       throw new Error(`${source} lacks ${textOfPath(missing)}, so it would erase that database`);
-    if (fs.readdirSync(source).length === 0)
-      throw new Error(`${source} is empty, so it would erase the data`);
+    if (!walk(source, this.layout.isIgnored).some(([, one]) => one.isFile()))
+      throw new Error(
+        `${source} has no files, so it would erase the data. A standby has only empty folders at the path of --dir`,
+      );
   }
 
   /** The application begins on the user's empty folders and ignored files. */
@@ -237,18 +260,33 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     this.mark = null;
   }
 
+  /** The next batch deletes the files that this launcher ignores, so they get a second name first. */
+  async #keepIgnored(tree: Tree, batch: number): Promise<void> {
+    if (this.layout.ignored.length === 0) return;
+    const target = join(this.folder, `ignored-${batch}`);
+    const paths = await paced(linkIgnored(tree, this.path, target, this.layout.isIgnored));
+    if (paths.length === 0) return;
+    this.log(
+      'warn',
+      `--ignore matches ${paths.length} of the cluster's files, such as ${textOfPath(paths[0]!)}. The other nodes lose them once the application serves here. This node keeps them in ${target}, until you remove that`,
+    );
+  }
+
   #contents() {
     return paced(contentsOf(this.path, this.layout.isIgnored));
   }
 
   async #moveIgnored(from: string, to: string): Promise<void> {
-    if (this.layout.ignoresAny) await paced(moveIgnored(from, to, this.layout.isIgnored));
+    if (this.layout.ignored.length > 0) await paced(moveIgnored(from, to, this.layout.isIgnored));
   }
 
   /** Leaves nothing at the path. */
   async #free(): Promise<void> {
     removePlaceholder(this.path);
     await this.#moveIgnored(this.path, this.copy.root);
+    if (statAt(this.path, '') !== null)
+      for (const entry of foldersOf(this.path, () => false).slice(1))
+        this.#madeFolders.set(entry.paths[0]!, entry);
     await paced(removeEmpty(this.path));
   }
 }

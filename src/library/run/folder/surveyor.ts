@@ -102,6 +102,7 @@ export class Surveyor {
   }
 
   forget(item: Item): void {
+    this.#parts.watcher.retire(item);
     if (item.inode !== null && this.#byInode.get(item.inode) === item)
       this.#byInode.delete(item.inode);
   }
@@ -112,7 +113,7 @@ export class Surveyor {
   }
 
   *#examine(path: Path, why: Change | 'listed'): ReadSteps {
-    const { root, reserved, files, isIgnored } = this.#parts;
+    const { root, reserved, files, watcher, isIgnored } = this.#parts;
     if (reserved.has(path)) return;
     yield;
     const stat = statAt(root, path);
@@ -122,8 +123,11 @@ export class Surveyor {
     if (stat.isFile()) {
       reserved.checkIsOther(path, inodeOf(stat));
       const item = this.fileFor(path, stat);
+      // A write under a name that is ignored or outside the folder makes no event in any watched folder.
+      if (stat.nlink > item.entry.paths.length) watcher.watchFile(item, path);
+      else watcher.retire(item);
       if (why === 'listed' && hasStamp(item, stat) && this.isOld(stat.ctimeNs)) return;
-      if (yield* files.read(path, item)) this.#readInRound.add(item);
+      if (yield* files.read(path, item, stat)) this.#readInRound.add(item);
       return;
     }
     const target = stat.isSymbolicLink() ? targetAt(root, path) : null;

@@ -42,6 +42,10 @@ export class WalRanges {
     return { from: known?.header.equals(header) ? kept : 0, to: Math.min(to, size) };
   }
 
+  forget(item: Item): void {
+    this.#known.delete(item);
+  }
+
   #positionAt(path: Path): WalPosition | null {
     let index: number | undefined;
     try {

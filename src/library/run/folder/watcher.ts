@@ -8,9 +8,11 @@
 import * as fs from 'node:fs';
 import { hasCode } from '../../../core/base/files.ts';
 import { childOf, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
+import type { Item } from '../copy/tree.ts';
 
 const QUEUE_SETTING = '/proc/sys/fs/inotify/max_queued_events';
 const RETIRED_MAX = 4096;
+const FILES_MAX = 4096;
 const CHANGES = { rename: 'renamed', change: 'changed' } as const;
 
 /** `renamed` if a name may have been created, removed or moved. */
@@ -32,7 +34,8 @@ export class Watcher {
   isBlind = false;
   #dirty = new Map<Path, Change>();
   readonly #parts: WatcherParts;
-  readonly #watchers = new Map<Path, fs.FSWatcher>();
+  readonly #watchers = new Map<Path | Item, fs.FSWatcher>();
+  #fileCount = 0;
   readonly #retired = new Set<fs.FSWatcher>();
   #eventsInTurn = 0;
   #barrier: Promise<void> | null = null;
@@ -71,26 +74,44 @@ export class Watcher {
     return this.#barrier;
   }
 
-  has(folder: Path): boolean {
-    return this.#watchers.has(folder);
+  has(key: Path | Item): boolean {
+    return this.#watchers.has(key);
   }
 
   /** Call it before the folder is listed. If the folder has gone, its parent reports that. */
   watch(folder: Path): void {
-    if (!this.hasEvents) return;
-    const { root, matters } = this.#parts;
+    const { matters } = this.#parts;
     this.retire(folder);
+    this.#watch(folder, folder, (name, change) => {
+      const path = childOf(folder, name);
+      if (this.#dirty.get(path) !== change && matters(path, change)) this.mark(path, change);
+    });
+  }
+
+  /** A file's own watcher reports a write under any of its names. Call it before the file is read. */
+  watchFile(item: Item, path: Path): void {
+    // A backup by hard links gives every file another name.
+    if (this.#watchers.has(item) || this.#fileCount >= FILES_MAX) return;
+    this.#watch(item, path, (_, change) => {
+      // It may have ended with the file, whose inode can then be used again.
+      if (change === 'renamed') this.retire(item);
+      for (const one of item.entry.paths.slice(0, 1)) this.mark(one, 'changed');
+    });
+    if (this.#watchers.has(item)) this.#fileCount++;
+  }
+
+  #watch(key: Path | Item, path: Path, onEvent: (name: string, change: Change) => void): void {
+    if (!this.hasEvents) return;
+    const { root } = this.#parts;
     try {
-      const watcher = fs.watch(locate(root, folder), { encoding: 'latin1' }, (type, name) => {
+      const watcher = fs.watch(locate(root, path), { encoding: 'latin1' }, (type, name) => {
         this.#count();
-        if (this.#retired.has(watcher)) return;
-        const [path, change] = [childOf(folder, name!), CHANGES[type]];
-        if (this.#dirty.get(path) !== change && matters(path, change)) this.mark(path, change);
+        if (!this.#retired.has(watcher)) onEvent(name!, CHANGES[type]);
       });
       watcher.on('error', () => (this.isBlind = true));
-      this.#watchers.set(folder, watcher);
+      this.#watchers.set(key, watcher);
     } catch (error) {
-      if (folder !== '' && hasCode(error, 'ENOENT', 'ENOTDIR')) return;
+      if (path !== '' && hasCode(error, 'ENOENT', 'ENOTDIR')) return;
       if (!hasCode(error, 'ENOSPC', 'EMFILE')) throw error;
       const setting = error.code === 'ENOSPC' ? 'max_user_watches' : 'max_user_instances';
       throw new Error(
@@ -100,10 +121,11 @@ export class Watcher {
   }
 
   /** Its events are still counted. */
-  retire(folder: Path): void {
-    const watcher = this.#watchers.get(folder);
+  retire(key: Path | Item): void {
+    const watcher = this.#watchers.get(key);
     if (watcher === undefined) return;
-    this.#watchers.delete(folder);
+    this.#watchers.delete(key);
+    if (typeof key !== 'string') this.#fileCount--;
     if (this.#retired.add(watcher).size > RETIRED_MAX) this.isBlind = true;
   }
 
@@ -118,6 +140,7 @@ export class Watcher {
     for (const watcher of [...this.#watchers.values(), ...this.#retired]) watcher.close();
     this.#watchers.clear();
     this.#retired.clear();
+    this.#fileCount = 0;
   }
 
   #count(): void {

@@ -29,6 +29,8 @@ export const ELECTION = 'application';
 export interface LauncherSettings {
   readonly release: string;
   readonly hasBackups: boolean;
+  /** The patterns of --ignore. Undefined without --dir. */
+  readonly ignored?: readonly string[] | undefined;
   /** Rule 29. */
   readonly filesFrom?: { readonly id: NodeId; readonly name: string } | undefined;
   /** The address at which the other launchers reach this one's proxy. */

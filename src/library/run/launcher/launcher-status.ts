@@ -10,8 +10,12 @@ import {
   awaitedMembers,
   firstData,
   type SuccessionFacts,
+  unfitMembers,
 } from '../decisions/succession.ts';
 import type { DatabaseFile } from './site.ts';
+
+const GAIN_STEP =
+  'The cluster is moving from one file to a folder. Restart the remaining nodes with --dir and --files-from.';
 
 type NameOf = (id: NodeId) => string;
 
@@ -26,7 +30,10 @@ export function statusOf(
   const active = serving?.epoch === epoch ? nameOf(serving.node) : null;
   const waitsFor = active === null ? waitOf(facts, nameOf, file) : null;
   const able = ableMembers(facts);
-  const limit = able.length < facts.members.length && { runsOn: able };
+  const limit = able.length < facts.members.length && {
+    runsOn: able,
+    ...(unfitMembers(facts).length > 0 && { runsOnStep: GAIN_STEP }),
+  };
   const history = { lastFailure: failure, failures: failuresOf(facts.roster) };
   return {
     active,
@@ -73,6 +80,10 @@ export function problemsOf(
   const own = launchers[facts.self];
   const reason = failuresOf(facts.roster).find(one => one.release === own?.release)?.reason;
   const found = file.foundFiles();
+  const others = facts.members.filter(id => {
+    const its = launchers[id]?.ignored;
+    return its !== undefined && own?.ignored?.some(one => !its.includes(one));
+  });
   // Only the leader makes backups, and the leadership follows the application.
   const lacking = facts.members.filter(id => launchers[id]?.hasBackups === false);
   return [
@@ -94,7 +105,9 @@ export function problemsOf(
     ),
     ...localProblem(
       'ROLLOUT_UNFINISHED',
-      facts.misfit && `The application can't start on this node: ${facts.misfit}`,
+      others.length > 0 &&
+        facts.roster.serving?.node === facts.self &&
+        `${nameOf(facts.self)} is active, and ignores paths that ${others.map(nameOf).join(' and ')} would replicate. Give all nodes the same --ignore.`,
     ),
     ...localProblem('FILE_SET_ASIDE', found.length > 0 && `${found.join(', ')}.`),
   ];

@@ -11,6 +11,7 @@ import type { Lock } from '../../../shared/coordination/locks/lock.ts';
 import type { ApplicationFacts, ApplicationStatus } from '../../../shared/health/application.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import type { Candidate } from '../../node/parts/application-port.ts';
+import { FORMATS } from '../../sqlite/import-export/page-tables.ts';
 import {
   EMPTY_ROSTER,
   failed,
@@ -88,6 +89,7 @@ export class Launcher implements Router {
   #state: State = { kind: 'registering' };
   #roster: Roster = EMPTY_ROSTER;
   #hasData = false;
+  #isFolder = false;
   #misfit: string | null = null;
   #heldAt: number;
   /** The file at the path has exactly the pages of the cluster. */
@@ -308,6 +310,7 @@ export class Launcher implements Router {
         : null;
       const { pointer } = state;
       this.#hasData ||= pointer.batch > 0;
+      this.#isFolder = pointer.format === FORMATS.folder;
       this.#misfit = this.#keeper.misfitOf(pointer);
       this.reporter.read();
       return true;
@@ -324,6 +327,7 @@ export class Launcher implements Router {
       roster: this.#roster,
       members: this.#isRegistered ? node.members.list().map(({ id }) => id) : [],
       hasData: this.#hasData,
+      isFolder: this.#isFolder,
       misfit: this.#misfit,
       queue: this.#queue.map(({ node }) => node),
       vacantMs: clock.now() - this.#heldAt,

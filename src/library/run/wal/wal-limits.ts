@@ -7,6 +7,8 @@ const MOVE_MS = 50;
 const MIB = 1024 * 1024;
 /** SQLite's own default. */
 const CHECKPOINT_BYTES = 4 * MIB;
+/** The last connection would checkpoint when it closes, so applications copy their file then. The launcher's prevents that. */
+const CHECKPOINT_MS = 1000;
 /** A writer without pauses always commits during a checkpoint, so beyond this size it is suspended for one. */
 const WAL_BYTES_MAX = 32 * MIB;
 /** Rule 18: only a restart of the application ends the growth of a WAL that must not be checkpointed. */
@@ -31,12 +33,18 @@ export async function limitWal(
 ): Promise<void> {
   let limit = WAL_BYTES_MAX;
   let lastBytes = 0;
+  let checkpointed = { bytes: 0, at: performance.now() };
   const catchUp = async (): Promise<void> => {
     await reader.move();
     const bytes = reader.walBytes;
     // A WAL that has not grown is kept by a long read of the application, or was checkpointed already.
-    if (bytes >= CHECKPOINT_BYTES && bytes !== lastBytes && reader.loser === undefined)
+    const isLarge = bytes >= CHECKPOINT_BYTES && bytes !== lastBytes;
+    const isLate =
+      performance.now() - checkpointed.at >= CHECKPOINT_MS && bytes !== checkpointed.bytes;
+    if ((isLarge || isLate) && reader.loser === undefined) {
       await reader.checkpoint();
+      checkpointed = { bytes: reader.walBytes, at: performance.now() };
+    }
     lastBytes = bytes;
   };
   try {

@@ -64,8 +64,9 @@ export function blocksOf(id: number, entry: FileEntry) {
 }
 
 /** The argument for utimes(). Half a microsecond more keeps its rounding from giving the previous one. */
-export function secondsOf({ mtimeMs }: FileEntry): number {
-  return Math.max(0, mtimeMs + 0.0005) / 1000;
+export function secondsOf({ mtimeMs }: FileEntry): number | Date {
+  // It takes a negative number for the present time.
+  return mtimeMs < 0 ? new Date(mtimeMs) : (mtimeMs + 0.0005) / 1000;
 }
 
 /** Only root can give a file away. A group that can't be kept gets no more rights than everybody has. */

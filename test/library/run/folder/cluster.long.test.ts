@@ -93,6 +93,10 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
       expect.stringContaining('--files-from'),
     ]);
     for (const member of [one, two, source]) {
+      if (member === source)
+        await expect
+          .poll(async () => (await source.admin(['status'])).out, { timeout: 60_000 })
+          .toMatch(/can-lose=0.*moving from one file to a folder/);
       await member.stop();
       put(dirOf(member), { upload: member.name, 'data.db': 'stale' });
       await member.start({ ...withDir(member), flags: ['--files-from', source.name] }).ready();
@@ -142,6 +146,13 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     expect(await member.call('add', 'a')).toBe(2);
     await until(isFollowed, () => member.log);
     expect([await member.call('add', 'a'), cluster.starts.length]).toEqual([3, 1]);
+    // As an application does that has closed its database.
+    const rowsInCopy = () => {
+      fs.copyFileSync(join(dirOf(member), 'data.db'), join(member.folder, 'copy.db'));
+      using copy = new DatabaseSync(join(member.folder, 'copy.db'));
+      return copy.prepare("SELECT value FROM counters WHERE name = 'a'").get()!['value'];
+    };
+    await expect.poll(rowsInCopy, { timeout: 60_000 }).toBe(3);
     await member.stop('SIGKILL');
     expect(await (await member.start().ready()).call('get', 'a')).toBe(3);
 

@@ -155,12 +155,54 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(describeFolder(two.path)).toEqual(describeFolder(one.path));
   });
 
+  test('sees a write under a name that is ignored, and keeps the time of an old file', async () => {
+    const { folders, start, current } = await world(['tmp']);
+    const at = (name: string) => join(folders[0].path, name);
+    const gate = await (await start(folders[0])).serve();
+    fs.mkdirSync(at('tmp'));
+    fs.writeFileSync(at('tmp/part'), 'one');
+    fs.linkSync(at('tmp/part'), at('upload'));
+    await gate.pass();
+    fs.appendFileSync(at('tmp/part'), ' two');
+    fs.utimesSync(at('tmp/part'), new Date(), new Date('1960-01-01'));
+    fs.rmSync(at('tmp/part'));
+    await gate.pass();
+    const upload = join(await folders[1].keep(current()), 'upload');
+    expect([fs.readFileSync(upload, 'utf8'), fs.statSync(upload).mtime]).toEqual([
+      'one two',
+      new Date('1960-01-01'),
+    ]);
+  });
+
+  test("a standby keeps the files that it newly ignores and its script's folders, and is no replacement", async () => {
+    const { folder, folders, start, current } = await world();
+    const run = await start(folders[0]);
+    fs.mkdirSync(join(folders[0].path, 'uploads'));
+    fs.writeFileSync(join(folders[0].path, 'uploads/a'), 'a');
+    await run.serve();
+    await run.end();
+    expect(() => folders[1].checkReplacement(folders[0].path)).toThrow('has no files');
+    folders[1].close();
+    const dir = join(folder, 'two');
+    folders[1] = new LocalFolder(layoutOf({ dir, files: [], ignored: ['uploads'] }, {}), () => {});
+    fs.mkdirSync(join(dir, 'avatars/small'), { recursive: true });
+    await folders[1].block(1);
+    await (await start(folders[1])).serve();
+    const kept = await folders[0].keep(current());
+    expect(fs.readdirSync(kept, { recursive: true }).sort()).toEqual([
+      'avatars',
+      'avatars/small',
+      'uploads',
+    ]);
+    expect(fs.readFileSync(`${dir}.kontiki/ignored-1/uploads/a`, 'utf8')).toBe('a');
+  });
+
   test('rule 30: the last batch has a write for which there was no event', async () => {
     const { folder, folders, start, current } = await world();
     const run = await start(folders[0]);
     fs.writeFileSync(join(folders[0].path, 'file'), 'old');
-    fs.linkSync(join(folders[0].path, 'file'), join(folder, 'outside'));
     const gate = await run.serve();
+    fs.linkSync(join(folders[0].path, 'file'), join(folder, 'outside'));
     fs.writeFileSync(join(folder, 'outside'), 'new');
     await gate.passLast();
     expect(fs.readFileSync(join(await folders[1].keep(current()), 'file'), 'utf8')).toBe('new');

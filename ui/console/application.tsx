@@ -36,6 +36,7 @@ export function ApplicationPage({ report }: { report: ClusterReport }): JSX.Elem
   const has = (wanted: ProblemName) => report.problems.some(({ name }) => name === wanted);
   // The start, or the lack of a quorum, says more than that problem.
   const isExplained = status.start !== null || has('NO_QUORUM');
+  const isFailing = has('RELEASE_FAILED') || has('APPLICATION_CRASHING');
   const failures = <Failures report={report} status={status} />;
   const problems = report.problems
     .filter(({ name }) => name !== 'APPLICATION_DOWN' || !isExplained)
@@ -45,10 +46,10 @@ export function ApplicationPage({ report }: { report: ClusterReport }): JSX.Elem
     <>
       {status.start && <Start start={status.start} previous={status.release} now={report.now} />}
       <Problems problems={problems} kind="run" />
-      {has('RELEASE_FAILED') && failures}
+      {isFailing && failures}
       <Overview report={report} status={status} />
       <Nodes report={report} status={status} />
-      {!has('RELEASE_FAILED') && failures}
+      {!isFailing && failures}
       <Traffic report={report} status={status} />
     </>
   );

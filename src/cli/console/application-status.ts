@@ -10,7 +10,7 @@ type Status = Pick<ApplicationStatus, 'active' | 'release' | 'lastFailure'> &
   Partial<ApplicationStatus>;
 
 const UNREADY = {
-  cluster: 'no working cluster',
+  cluster: 'its node has a problem',
   stopping: 'it stops',
   port: "can't reach the active node",
   untried: 'its release has not served yet',
@@ -27,6 +27,11 @@ export function applicationFields(status: Status): string[] {
     ...(start ? [`starting=${start.release || '-'}`] : []),
     ...failuresOf(status).map(one => `failure=${one.release || '-'}: ${one.reason}`),
   ];
+}
+
+/** For JSON, which scripts log too. */
+export function withoutOutput(status: Status): Status {
+  return JSON.parse(JSON.stringify(status, (key, value) => (key === 'output' ? undefined : value)));
 }
 
 export function formatApplication(status: Status, now: number): string {

@@ -65,7 +65,7 @@ export interface FailureOutput {
 }
 
 /**
- * `cluster`: it has no working cluster. `stopping`: the node stops. `port`: it can't reach the active node.
+ * `cluster`: its node is not ready, as without a quorum. `stopping`: the node stops. `port`: it can't reach the active node.
  * `untried`: its release has not served yet. `failed`: its release has failed.
  */
 export type UnreadyReason = 'cluster' | 'stopping' | 'port' | 'untried' | 'failed';

@@ -75,7 +75,8 @@ export class LocalApplication implements Application {
       const answer = await ask(host, this.port, this.#parts.ready);
       if (answer === 'refused') continue;
       [this.host, this.hasListened] = [host, true];
-      const text = problemOf(answer, this.#parts.ready.path);
+      // The text is stored and logged, and a query may have a token.
+      const text = problemOf(answer, this.#parts.ready.path.replace(/\?.*/, '?…'));
       return text === null ? null : { status: typeof answer === 'number' ? answer : null, text };
     }
     if (performance.now() - this.#otherPorts.at > INSPECT_MS) {

@@ -523,6 +523,15 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       "If it does not serve again soon, read what its start answers, and why earlier starts have failed. The console and `kontiki status` show both, with the application's last output.",
     command: plain('kontiki status'),
   },
+  APPLICATION_CRASHING: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'The application keeps ending on this node before it has served for 30 seconds. Requests wait during each restart.',
+    advice:
+      "The console and `kontiki status` list the failure, with the application's last output. Correct its cause, and deploy that release.",
+  },
   RELEASE_FAILED: {
     only: 'library',
     severity: 'warning',

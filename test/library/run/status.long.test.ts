@@ -28,6 +28,33 @@ async function failedRollout(world: VirtualLaunchers, machine: Machine, release:
 }
 
 describe('the status', { timeout: 60_000 }, () => {
+  test('a node whose epoch has ended without a quorum serves again at once, and not before', async () => {
+    await using world = await serving();
+    const [active, [one, two]] = [world.active!, world.standbys as [Machine, Machine]];
+    await world.kill(one);
+    await world.kill(two);
+    await world.clock.advance(20_000);
+    expect(launcherOf(active).status.active).toBe(null);
+    await world.start(one);
+    await world.until(() => world.cluster.node(active.id).leader !== 0);
+    await world.serving(2500);
+  });
+
+  test('is not healthy while the application keeps crashing', async () => {
+    await using world = await serving();
+    await world.clock.advance(31_000);
+    const names = () =>
+      world.machines.flatMap(one => launcherOf(one).problems.map(({ name }) => name));
+    for (let i = 0; i < 4; i++) {
+      applicationOf(world.active!).crash(1);
+      await world.clock.advance(200);
+      await world.serving();
+    }
+    expect(names()).toContain('APPLICATION_CRASHING');
+    await world.clock.advance(31_000);
+    expect(names()).toEqual([]);
+  });
+
   test('names no active node once that node and a standby are killed', async () => {
     await using world = await serving();
     const [active, [standby, last]] = [world.active!, world.standbys as [Machine, Machine]];

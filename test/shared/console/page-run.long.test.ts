@@ -26,7 +26,7 @@ test.runIf(hasBrowser)(
     const [updated, watcher] = cluster.others(first);
     const deploy = async (member: typeof first, KONTIKI_RELEASE: string, env = {}) => {
       await member.stop();
-      return member.start({ env: { KONTIKI_RELEASE, ...env } });
+      return member.start({ ready: '/health/?token=secret', env: { KONTIKI_RELEASE, ...env } });
     };
     const page = await open((await watcher.admin(['console'])).out.trim(), PHONE);
     const row = ({ name }: typeof first) => `.nodes tr:has(b:text-is("${name}"))`;
@@ -38,6 +38,9 @@ test.runIf(hasBrowser)(
     await deploy(updated, 'v2', { IS_UNREADY: '1', FIRST_WORDS: 'waiting for mail' });
     await shows(page, 'h1', 'Requests wait while release v2 starts.');
     await shows(page, '.start', updated.name, '--ready answers 500', 'waiting for mail');
+    const { out } = await watcher.admin(['status', '--output', 'json']);
+    expect(out).toContain('/health/?… answers 500');
+    expect(out).not.toMatch(/waiting for mail|secret/);
     const held = watcher.call('add', 'a');
     await shows(page, '.traffic', '1 waiting now');
     await expectAccessible(page);

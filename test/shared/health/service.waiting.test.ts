@@ -157,6 +157,7 @@ test('every problem is raised here, but for those of mixed-service.proof.test.ts
     'ALARM',
     'APPLICATION_DOWN',
     'FILE_SET_ASIDE',
+    'APPLICATION_CRASHING',
     'FILE_SLOWS_ANSWERS',
     'LINK_ONE_WAY',
     'PORT_BLOCKED',

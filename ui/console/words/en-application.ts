@@ -7,6 +7,7 @@ import type {
 /** They follow "The application serves, but". */
 const CAUSES: Partial<Record<ProblemName, string>> = {
   MEMBER_UNREACHABLE: 'a node does not answer',
+  APPLICATION_CRASHING: 'it keeps crashing',
   RELEASE_FAILED: 'a new release has failed',
   ROLLOUT_UNFINISHED: 'a rollout is not finished',
   BACKUP_FAILING: 'its backups fail',
@@ -75,7 +76,7 @@ export const enApplication = {
   yes: 'yes',
   no: 'no',
   unready: {
-    cluster: 'it has no working cluster',
+    cluster: 'its node has a problem',
     stopping: 'it stops',
     port: "it can't reach the active node",
     untried: 'its release has not served yet',

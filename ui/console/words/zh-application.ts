@@ -3,6 +3,7 @@ import type { enApplication } from './en-application.ts';
 
 const CAUSES: Partial<Record<ProblemName, string>> = {
   MEMBER_UNREACHABLE: '有节点没有响应',
+  APPLICATION_CRASHING: '它反复崩溃',
   RELEASE_FAILED: '新的发布版本失败了',
   ROLLOUT_UNFINISHED: '发布尚未完成',
   BACKUP_FAILING: '备份失败',
@@ -68,7 +69,7 @@ export const zhApplication: typeof enApplication = {
   yes: '是',
   no: '否',
   unready: {
-    cluster: '没有正常工作的集群',
+    cluster: '该节点存在问题',
     stopping: '正在停止',
     port: '无法连通活动节点',
     untried: '其发布版本尚未提供过服务',

@@ -3,19 +3,20 @@
 import { type Path, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
 import type { PathCost } from '../launcher/site.ts';
 
-const WINDOW_MS = 30_000;
+/** Together they cover the minute in which the status counts the batches. */
+const WINDOW_MS = 5000;
+const WINDOWS = 12;
 const PATHS_MAX = 1000;
 const SHOWN = 5;
 
 type Costs = Map<Path, Omit<PathCost, 'path'>>;
 
 export class PathCosts {
-  /** The previous window, and the present one. */
-  #windows: [Costs, Costs] = [new Map(), new Map()];
-  #endsAt = 0;
+  /** By their numbers, the oldest first. */
+  readonly #windows = new Map<number, Costs>();
 
   add(path: Path, bytes: number): void {
-    const [, costs] = this.#current();
+    const costs = this.#current().at(-1)!;
     // Uploads come once each, and must not keep a later log out.
     if (costs.size >= PATHS_MAX && !costs.has(path)) {
       const least = costs.entries().find(([, { batches }]) => batches === 1);
@@ -32,13 +33,11 @@ export class PathCosts {
     return sorted.slice(0, SHOWN).map(([path, cost]) => ({ path: textOfPath(path), ...cost }));
   }
 
-  #current(): [Costs, Costs] {
-    const lateMs = performance.now() - this.#endsAt;
-    if (lateMs >= 0) {
-      this.#windows = [lateMs < WINDOW_MS ? this.#windows[1] : new Map(), new Map()];
-      this.#endsAt = performance.now() + WINDOW_MS;
-    }
-    return this.#windows;
+  #current(): Costs[] {
+    const now = Math.floor(performance.now() / WINDOW_MS);
+    this.#windows.getOrInsertComputed(now, () => new Map());
+    for (const key of this.#windows.keys()) if (key <= now - WINDOWS) this.#windows.delete(key);
+    return [...this.#windows.values()];
   }
 }
 

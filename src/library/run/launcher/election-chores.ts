@@ -7,7 +7,7 @@ import { ELECTION } from './epoch.ts';
 
 export class ElectionChores {
   readonly #node: RunNode;
-  /** The tokens of the requests that an earlier process of this node has left. */
+  /** The tokens of the requests that an earlier process or epoch of this node has left. */
   #earlier: readonly number[] = [];
   readonly #releasing = new Set<number>();
   /** The holder's request as this leader has last seen it; null on a follower. */
@@ -23,6 +23,14 @@ export class ElectionChores {
       .queue(ELECTION)
       .filter(one => one.node === this.#node.id);
     this.#earlier = own.map(({ token }) => token);
+  }
+
+  /** An epoch that has lost its quorum could not release its request, which would hold the election until its lease ends. */
+  ended(token: number): void {
+    const queue = this.#node.applicationPort.queue(ELECTION);
+    this.#earlier = [...this.#earlier, token].filter(one =>
+      queue.some(({ token }) => token === one),
+    );
   }
 
   run(): void {

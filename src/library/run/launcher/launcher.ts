@@ -96,6 +96,7 @@ export class Launcher implements Router {
   #isComplete = false;
   #isOnTrial = false;
   #failures = 0;
+  #crashedAt = -Infinity;
   #retryAt = 0;
   #yieldAt = 0;
   /** The route to the active launcher, as of the last tick. */
@@ -166,7 +167,14 @@ export class Launcher implements Router {
 
   get status(): ApplicationFacts {
     const { node, site } = this.#parts;
-    return statusOf(this.#facts(), this.epoch, node.applicationPort.nameOf, site.file);
+    // The roster may still name an epoch of this node that has ended.
+    const hasEnded = this.#roster.serving?.node === node.id && this.#state.kind !== 'running';
+    return statusOf(
+      this.#facts(),
+      hasEnded ? 0 : this.epoch,
+      node.applicationPort.nameOf,
+      site.file,
+    );
   }
 
   get problems(): LocalProblem[] {
@@ -174,6 +182,12 @@ export class Launcher implements Router {
     const unreached = this.#queue.flatMap(one => this.#ports.problemWith(one.node) ?? []);
     return [
       ...problemsOf(this.#facts(), node.applicationPort.nameOf, site.file),
+      ...localProblem(
+        'APPLICATION_CRASHING',
+        !this.#isOnTrial &&
+          this.#parts.clock.now() - this.#crashedAt < STABLE_MS &&
+          `It has failed ${this.#failures} times in a row on this node.`,
+      ),
       ...localProblem('PORT_BLOCKED', unreached.length > 0 && unreached.join(' ')),
     ];
   }
@@ -415,6 +429,7 @@ export class Launcher implements Router {
     this.#isComplete = outcome.isComplete;
     await this.#record(outcome, epoch.output);
     this.#state = { kind: 'campaigning', campaign };
+    this.#chores.ended(lock.token);
     this.#checks.makeDue();
   }
 
@@ -428,6 +443,7 @@ export class Launcher implements Router {
     if (failure === null) return;
     const delayMs = retryDelayMs(++this.#failures);
     this.#retryAt = clock.now() + delayMs;
+    if (servedMs !== null && this.#failures > 1) this.#crashedAt = clock.now();
     const what =
       servedMs === null ? 'the start has failed, and has changed nothing' : 'the run has ended';
     const next =

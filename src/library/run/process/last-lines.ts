@@ -7,6 +7,8 @@ const LINE_CHARS_MAX = 300;
 /** Every status of a node has the lines of each failure. */
 const CHARS_MAX = 2000;
 const KEPT_BYTES = 16 * 1024;
+const FRAME = /^\s+at /;
+const FRAMES_MAX = 3;
 const NEWLINE = 10;
 
 /** It only copies bytes while the program runs, and finds the lines when they are asked for. */
@@ -21,6 +23,7 @@ export class LastLines {
       // A progress bar writes its line again after each carriage return.
       .map(line => stripVTControlCharacters(line).trimEnd().split('\r').at(-1)!)
       .filter(line => line !== '')
+      .flatMap(shortenTrace)
       .slice(-LINES_MAX)
       .map(line =>
         line.length > LINE_CHARS_MAX ? `${line.slice(0, LINE_CHARS_MAX).toWellFormed()}…` : line,
@@ -41,6 +44,14 @@ export class LastLines {
       if (end < bytes.length) this.#partial[i] = endOf([this.#partial[i]!, bytes.subarray(end)]);
     };
   }
+}
+
+/** The frames of a long stack trace would push its error out. */
+function shortenTrace(line: string, i: number, lines: readonly string[]): string[] {
+  const isDeep = (frames: number) =>
+    i >= frames && lines.slice(i - frames, i + 1).every(one => FRAME.test(one));
+  if (!isDeep(FRAMES_MAX)) return [line];
+  return isDeep(FRAMES_MAX + 1) ? [] : ['    …'];
 }
 
 function endOf(parts: readonly Buffer[]): Buffer {

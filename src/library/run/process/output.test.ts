@@ -59,3 +59,10 @@ test('the last lines are whole, plain and bounded', () => {
   out(Buffer.from(`${'x'.repeat(1000)}\n`.repeat(100)));
   expect(last.lines).toEqual(Array(6).fill(`${'x'.repeat(300)}…`));
 });
+
+test('a long stack trace keeps its error and its first frames', () => {
+  const last = new LastLines();
+  const frames = Array.from({ length: 40 }, (_, i) => `    at frame${i}`);
+  last.stream()(Buffer.from(['Error: no module', ...frames, 'Node.js', ''].join('\n')));
+  expect(last.lines).toEqual(['Error: no module', ...frames.slice(0, 3), '    …', 'Node.js']);
+});

@@ -25,10 +25,10 @@ export function template(...args: string[]) {
   return Object.fromEntries(objects.map(one => [`${one.kind}/${one.metadata.name}`, one]));
 }
 
-/** Writes the chart of the last release to a new directory, and returns that. */
-export function writeReleasedChart(directory: string): string {
+/** Writes a chart of the last release to a new directory, and returns that. */
+export function writeReleasedChart(directory: string, name = 'kontiki'): string {
   mkdirSync(directory);
-  const input = execFileSync('git', ['archive', `${LAST_RELEASE}:deploy/helm/kontiki`], {
+  const input = execFileSync('git', ['archive', `${LAST_RELEASE}:deploy/helm/${name}`], {
     cwd: root,
   });
   execFileSync('tar', ['-x', '-C', directory], { input });

@@ -1,9 +1,12 @@
-// A chart's cluster with one file, in the layout of 0.12, gains a folder by the manual and under writes.
-// test/compat/released/run.waiting.test.ts has the step before, from the program of 0.12 to --file-only.
+// `kontiki run` and the chart of the last release are upgraded and gain a folder, by the manual and under writes.
 
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { build } from 'esbuild';
 import { samplesOf } from '../../compat/docs/pages.ts';
+import { buildReleased, LAST_RELEASE } from '../../support/released.ts';
 import { writeFiles } from '../applications/product.ts';
-import { replaced } from '../deployment/example.ts';
+import { writeReleasedChart } from '../deploy/charts.ts';
 import { eventually, step } from '../deployment/steps.ts';
 import { buildImage, type Lab } from '../lab/lab.ts';
 import { startBucket } from './bucket.ts';
@@ -35,12 +38,14 @@ const SERVER = `
     response.end();
   }).listen(PORT);`;
 
-const FILE_ONLY = `ENV DATA_DIR=/data
-CMD ["kontiki", "run", "--file", "/data/data.db", "--file-only", "--ready", "/health", "--", "node", "server.js"]
+const withFile = (flags: string) => `ENV DATA_DIR=/data
+CMD ["kontiki", "run", "--file", "/data/data.db", ${flags}"--ready", "/health", "--", "node", "server.js"]
 `;
+const RELEASED = `RUN chmod +x released/main.mjs && ln -sf /app/released/main.mjs node_modules/.bin/kontiki
+${withFile('')}`;
 
-/** shop:1 has --file-only, shop:2 gains the folder, and shop:3 is the manual's usual image. */
-export function buildUploads(project: string, images: string): void {
+/** shop:1 has the last release, shop:2 has --file-only, shop:3 gains the folder, and shop:4 is the manual's usual image. */
+export async function buildUploads(project: string, images: string): Promise<void> {
   const blocks = (language: string, page = PAGE) =>
     samplesOf(`docs/${page}.md`, language).map(({ text }) => text);
   const [usual, , gain] = blocks('dockerfile') as [string, string, string];
@@ -50,8 +55,15 @@ export function buildUploads(project: string, images: string): void {
     'values.yaml': blocks('yaml')[0]!,
     '.dockerignore': blocks('gitignore', 'operate/deploy-with-disks')[0]!,
   });
-  install(project, '@aws-sdk/client-s3');
-  for (const [at, end] of [FILE_ONLY, gain, ''].entries()) {
+  install(project, '@aws-sdk/client-s3', 'lmdb');
+  writeReleasedChart(join(project, 'released-chart'), 'kontiki-app');
+  await build({
+    entryPoints: [await buildReleased(LAST_RELEASE, 'cli/main')],
+    outfile: join(project, 'released/main.mjs'),
+    ...{ bundle: true, format: 'esm', platform: 'node', external: ['@aws-sdk/*', 'lmdb'] },
+    banner: { js: "const require = process.getBuiltinModule('module').createRequire('/app/');" },
+  });
+  for (const [at, end] of [RELEASED, withFile('"--file-only", '), gain, ''].entries()) {
     writeFiles(project, { Dockerfile: usual + end });
     buildImage(project, `shop:${at + 1}`, images);
   }
@@ -61,27 +73,38 @@ export async function gainFolder(lab: Lab, project: string) {
   using _bucket = startBucket(lab, project);
   using shop = new Release(lab, project, 'shop');
   const ofRun = manualIn(lab, project, {}, [PAGE]);
-  await step('an install with one file, whose application moves to the first pod', async () => {
+  const shell = (pod: string, script: string) =>
+    shop.kubectl('exec', pod, '--', 'sh', '-ec', script);
+  const others = ['shop-1', 'shop-2'];
+  await step('an install of the last release', async () => {
+    const chart = 'node_modules/kontiki/deploy/helm/kontiki-app';
     await shop.manual('--from-env-file=bucket.env');
     await ofRun('shop-token');
-    await shop.manual('install shop node_modules/kontiki/deploy/helm/kontiki-app -f values.yaml\n');
+    await shop.manual(`install shop ${chart} -f values.yaml\n`, { [chart]: './released-chart' });
     await shop.rolledOut();
-    await ofRun('transfer-leader');
     await shop.serve();
   });
-  const stale = '/data/uploads/stale';
-  await shop.kubectl('exec', 'shop-1', '--', 'sh', '-ec', `mkdir -p /data/uploads; : >${stale}`);
-  await shop.change('the folder is gained', 3, async () => {
-    await shop.upgrade({ image: 'shop:2' });
-    const aside = replaced(stale, '/data', '/data/app.kontiki/found-*');
-    const remove = `ls ${aside} && rm -r /data/app.kontiki/found-*`;
-    await eventually('the stale file is set aside', () =>
-      shop.kubectl('exec', 'shop-1', '--', 'sh', '-c', remove).catch(() => null),
-    );
+  await shop.changeUnnoticed('the new release, and the uploads on the first pod', 3, async () => {
+    await shop.upgrade({ image: 'shop:2', spread: { nodes: 'ScheduleAnyway' } });
+    await ofRun('transfer-leader');
+    for (const pod of others) await shell(pod, 'mkdir -p /data/uploads');
+    await ofRun('--skip-old-files');
+    for (const pod of others) await shell(pod, 'touch /data/uploads/stale');
   });
-  await shop.changeUnnoticed('a release without --files-from', 3, () =>
-    shop.upgrade({ image: 'shop:3' }),
-  );
+  await shop.change('the folder is gained', 3, async () => {
+    await shop.upgrade({ image: 'shop:3' });
+    const remove = 'cd /data/app.kontiki; ls found-*/uploads/stale; rm -r found-*';
+    for (const pod of others)
+      await eventually('the stale file is set aside', () => shell(pod, remove).catch(() => null));
+  });
+  // No node stands in for the first pod, and its restart can take longer than the callers' ten seconds.
   const { acknowledged, failures } = shop.bookings;
+  assert.deepEqual(
+    failures.filter(line => !/TimeoutError|503 .* has not seen the request/.test(line)),
+    [],
+  );
+  await shop.changeUnnoticed('a release without --files-from', 3, () =>
+    shop.upgrade({ image: 'shop:4' }),
+  );
   return { acknowledged: acknowledged.length, failed: failures.length };
 }

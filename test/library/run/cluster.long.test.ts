@@ -118,9 +118,12 @@ describe('three launchers', { timeout: 180_000 }, () => {
           's',
         ),
       );
-    expect((await standby.admin(['status'])).out).toContain(
-      `active=${active.name}\trelease=v1\tfailed-on=${failedOn}\texit-code=3\tfailure=v"2: the application has exited with code 3\t`,
-    );
+    // The failed node's problem follows, once the standby has its next status.
+    await expect
+      .poll(async () => (await standby.admin(['status'])).out)
+      .toContain(
+        `active=${active.name}\trelease=v1\tfailed-on=${failedOn}\texit-code=3\tfailure=v"2: the application has exited with code 3\t`,
+      );
     const metrics = await (await fetch(`http://127.0.0.1:${standby.adminPort}/metrics`)).text();
     expect(metrics).toContain(`active="${active.name}",release="v1"} 1`);
     expect(metrics).toContain(`failed_on="${failedOn}",release="v\\"2",exit_code="3"}`);

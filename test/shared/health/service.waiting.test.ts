@@ -155,9 +155,9 @@ test('every problem is raised here, but for those of mixed-service.proof.test.ts
   const source = readFileSync(import.meta.filename, 'utf8');
   expect(untested('library', source).sort()).toEqual([
     'ALARM',
+    'APPLICATION_CRASHING',
     'APPLICATION_DOWN',
     'FILE_SET_ASIDE',
-    'APPLICATION_CRASHING',
     'FILE_SLOWS_ANSWERS',
     'LINK_ONE_WAY',
     'PORT_BLOCKED',

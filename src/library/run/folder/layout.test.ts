@@ -6,6 +6,7 @@ import { pathOfText } from '../../sqlite/import-export/folder-entries.ts';
 import { PathRecord } from '../file/path-record.ts';
 import { takeEarlierFolder } from './earlier-node.ts';
 import { type FolderSettings, layoutOf } from './layout.ts';
+import { LocalFolder } from './local-folder.ts';
 
 const layout = (given: Partial<FolderSettings>, apart = {}) =>
   layoutOf({ dir: 'no-data', files: [], ignored: [], ...given }, apart);
@@ -71,4 +72,13 @@ test("rule 29: the node's data moves beside the folder, and is never left behind
   expect(() => afterStart(['renamed.db'])).toThrow('would start empty');
   expect(() => afterStart(['app/db/other.db'])).toThrow('must not be replicated');
   expect(() => afterStart(['data.db', 'app/data.db'])).toThrow('must not be replicated');
+});
+
+test('rule 29: a launcher starts beside the folder of one that has not joined yet', () => {
+  using root = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-layout-'));
+  const first = new LocalFolder(layout({ dir: join(root.path, '1') }), () => {});
+  fs.mkdirSync(join(first.folder, 'node'));
+  const second = layout({ dir: join(root.path, '2') });
+  expect(() => takeEarlierFolder(second, undefined, () => {})).not.toThrow();
+  first.close();
 });

@@ -70,6 +70,8 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     super(layout.path, '', log, layout.isIgnored);
     this.layout = layout;
     this.database = layout.databases[0];
+    // Otherwise a launcher that starts beside this one would take it for its own earlier one (rule 29).
+    if (!fs.existsSync(this.recordPath)) this.record.write({ cluster: 0, isFolder: true });
     // The launcher's folder may come from the time of a single file.
     removeAll(join(this.folder, 'ready.db'));
   }

@@ -1,6 +1,6 @@
 // The measurements that a launcher takes from its proxy and its disk.
 
-import * as fs from 'node:fs';
+import { freeBytesIn } from './copy/room.ts';
 import type { Gauges } from './launcher/reporter.ts';
 import type { ProxyServer } from './proxy/proxy.ts';
 
@@ -12,9 +12,7 @@ export function gaugesOf(proxy: ProxyServer, folder: string): Gauges {
     },
     get freeBytes(): number | null {
       try {
-        const { bavail, bsize, blocks } = fs.statfsSync(folder);
-        // Some file systems report no sizes.
-        return blocks === 0 ? null : bavail * bsize;
+        return freeBytesIn(folder);
       } catch {
         return null;
       }

@@ -19,11 +19,15 @@ export class NoRoom extends Error {
   }
 }
 
+/** Null on a file system that reports no sizes. */
+export function freeBytesIn(folder: string): number | null {
+  const { bavail, bsize, blocks } = fs.statfsSync(folder);
+  return blocks === 0 ? null : bavail * bsize;
+}
+
 /** The bytes that the disk lacks for `bytes` more at this path, or 0. */
 export function lackingBytes(path: string, bytes: number): number {
-  const { bavail, bsize, blocks } = fs.statfsSync(dirname(path));
-  // Some file systems report no sizes.
-  return blocks === 0 ? 0 : Math.max(0, bytes + SPARE_BYTES - bavail * bsize);
+  return Math.max(0, bytes + SPARE_BYTES - (freeBytesIn(dirname(path)) ?? Infinity));
 }
 
 export function checkRoom(path: string, growth: number): void {

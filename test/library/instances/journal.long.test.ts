@@ -264,6 +264,26 @@ describe('J3: checkpoints', () => {
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
   });
 
+  test('a leader without a journal continues a checkpoint that is ahead of its state', async () => {
+    const service = new JournaledService({ everyMs: 100 });
+    const [first, ...others] = await service.cluster(3);
+    const before = service.store.newest;
+    // The followers have the entry, and never learn that it is committed.
+    const append = service.journal.append.bind(service.journal);
+    vi.spyOn(service.journal, 'append').mockImplementationOnce(record => {
+      service.network.isolate(first.id);
+      return append(record);
+    });
+    await service.done(first.propose(1));
+    await service.clock.until(() => service.store.newest !== before);
+    await service.done(first.kill());
+    service.journal.records = [];
+    expect(await service.done(others[0].propose(2))).toBe(3);
+    expect(service.errors.join()).not.toContain('newer cluster');
+    await killAll(service, others);
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
+  });
+
   test('an emptied journal is logged as such, however long the next checkpoint takes', async () => {
     const service = new JournaledService();
     const [node] = await service.cluster(1);

@@ -12,7 +12,7 @@ export interface WriterFacts {
   readonly hasRenewedSinceHead: boolean;
   /** A quorum has the log up to this index. */
   readonly quorumIndex: LogIndex;
-  /** The index of a checkpoint that this instance has saved for this cluster; 0 if there is none. */
+  /** This instance has saved or found a checkpoint of this cluster that reaches this index; 0 if it has not. */
   readonly checkpointIndex: LogIndex;
   hasEntry(index: LogIndex): boolean;
 }

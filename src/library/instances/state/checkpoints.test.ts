@@ -12,11 +12,11 @@ test('a wait for the running save ends with it, also if it began while a conflic
   const clock = new VirtualClock();
   const machine = new TypedMachine(noMachine());
   machine.commit({ index: 1, term: 1 }, new Map());
-  let isLoading = false;
+  let loads = 0;
   const store: CheckpointStore = {
     save: async () => false,
     async load() {
-      isLoading = true;
+      loads += 1;
       await pause(clock, LOAD_MS);
       return null;
     },
@@ -30,7 +30,8 @@ test('a wait for the running save ends with it, also if it began while a conflic
   };
   const checkpoints = new Checkpoints(host, { store });
   checkpoints.tick('leader', false, null);
-  await clock.until(() => isLoading);
+  // The first load looks for a later state of the same cluster.
+  await clock.until(() => loads === 2);
   let hasEnded = false;
   void checkpoints.runningSave()!.then(() => (hasEnded = true));
   await clock.advance(LOAD_MS + 1);

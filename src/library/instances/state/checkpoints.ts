@@ -155,11 +155,11 @@ export class Checkpoints {
     if (this.#waiting.size === 0 && !this.#isDue(isLeaving, journal)) return;
     const waiting = new Set(this.#waiting);
     this.#saving = waiting;
-    void this.#saveState().then(async outcome => {
+    void this.#saveState(duty === 'leader').then(async outcome => {
       for (const end of waiting) end();
       const isConflict = outcome === 'conflict' && duty === 'leader';
       this.#conflicts = isConflict ? this.#conflicts + 1 : 0;
-      // One conflict is usual when another leader of this cluster has just saved.
+      // After one conflict, the holder of the lease may still resolve it.
       if (this.#conflicts > 1) this.#failed(CONFLICT);
       const isResolved = isConflict && (await this.#outrankStored());
       this.#saving = null;
@@ -198,7 +198,7 @@ export class Checkpoints {
 
   /** The save of an instance that stops. It is tried again for a few seconds. Never rejects. */
   saveLast(): Promise<SaveOutcome> {
-    return this.#withRetries(() => this.#saveState());
+    return this.#withRetries(() => this.#saveState(false));
   }
 
   async #withRetries<T extends SaveOutcome | AsideOutcome>(save: () => Promise<T>): Promise<T> {
@@ -213,7 +213,7 @@ export class Checkpoints {
   }
 
   /** Saves the state that the instance has applied, all of which is committed. Never rejects. */
-  async #saveState(): Promise<SaveOutcome> {
+  async #saveState(isLeader: boolean): Promise<SaveOutcome> {
     const { machine } = this.#host;
     const header = this.#header;
     const version = { generation: header.generation, index: header.index };
@@ -221,10 +221,21 @@ export class Checkpoints {
     if (!machine.isSettled) return 'failed';
     const saved = this.#host.saving(header.index);
     const outcome = await this.#save(header, () => machine.snapshot().content(), version);
-    if (outcome !== 'saved') return outcome;
+    const isCovered = outcome === 'conflict' && isLeader && (await this.#hasLaterState(header));
+    if (outcome !== 'saved' && !isCovered) return outcome;
+    this.problem = null;
     this.#saved = header;
     saved();
-    return outcome;
+    return 'saved';
+  }
+
+  /**
+   * J3. An earlier leader may have saved entries that this one has not applied. That checkpoint must serve in place of its
+   * own: a leader whose journal needs a checkpoint commits nothing, so it would never have a later state to save.
+   */
+  async #hasLaterState({ cluster, index }: Header): Promise<boolean> {
+    const stored = await this.read(() => false).catch(() => null);
+    return stored?.header.cluster === cluster && stored.header.index >= index;
   }
 
   /** Keeps the state of a cluster that has lost to another, if the store can. */

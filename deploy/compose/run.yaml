@@ -1,4 +1,4 @@
-# Three nodes of `kontiki run` on one machine. docs/operate/deploy-run.md has the steps.
+# Three nodes of `kontiki run` on one machine. docs/operate/deploy-with-disks.md has the steps.
 # The image's --dir must be a subfolder of the volume /data, such as /data/app.
 x-member: &member
   image: ${IMAGE:?put IMAGE into .env}

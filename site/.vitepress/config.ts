@@ -21,24 +21,41 @@ const CHINESE = {
   lang: 'zh-CN',
   themeConfig: {
     nav: [
-      page('入门', '/zh/guide/join'),
+      page('入门', '/zh/guide/learn'),
       page('全部页面（英文）', '/contents'),
       playground('演练场'),
     ],
     sidebar: [
       {
-        text: '入门',
+        text: 'Raft',
         items: [
-          page('多副本 SQLite（英文）', '/guide/sqlite'),
-          page('服务中的任务与锁', '/zh/guide/join'),
-          page('自定义状态机', '/zh/guide/own-state-machine'),
-          page('服务器', '/zh/operate/server'),
           page('学习 Raft', '/zh/guide/learn'),
+          page('论文规则与代码（英文）', '/internals/figure-2'),
+          page('演练场（英文）', '/guide/playground'),
           page('实验：测试你自己的 Raft', '/zh/guide/lab'),
           page('实验第 3 部分：键值服务', '/zh/guide/lab-service'),
-          page('全部页面（英文）', '/contents'),
         ],
       },
+      { text: '键值服务', items: [page('服务器入门', '/zh/operate/server')] },
+      {
+        text: '在程序中使用',
+        items: [
+          page('自定义状态机', '/zh/guide/own-state-machine'),
+          page('多副本 SQLite（英文）', '/guide/sqlite'),
+          page('服务中的任务与锁', '/zh/guide/join'),
+        ],
+      },
+      { text: '不改代码的应用', items: [page('kontiki run（英文）', '/guide/existing-app')] },
+      {
+        text: '运维',
+        items: [
+          page('保证（英文）', '/reference/guarantees'),
+          page('部署（英文）', '/operate/deploy'),
+          page('故障排查（英文）', '/operate/troubleshooting'),
+        ],
+      },
+      { text: '参考', items: [page('全部页面（英文）', '/contents#reference')] },
+      { text: '内部实现', items: [page('架构（英文）', '/architecture')] },
     ],
     outline: { label: '本页内容' },
     docFooter: { prev: '上一页', next: '下一页' },
@@ -60,7 +77,7 @@ const CHINESE_SEARCH = {
 export default defineConfig({
   title: 'Kontiki',
   description:
-    'Raft for TypeScript: replicated SQLite, state machines, cron jobs and locks for a Node service, and a key-value server with the API of etcd.',
+    'Raft for TypeScript: a key-value service with the API of etcd, and state machines, replicated SQLite, cron jobs and locks for a Node service.',
   base: process.env['KONTIKI_SITE_BASE'] ?? '/',
   srcDir: 'pages',
   srcExclude: ['public/**'],
@@ -85,11 +102,12 @@ export default defineConfig({
     // Few pages are translated, so the language menu leads to the home page.
     i18nRouting: false,
     nav: [
-      page('SQLite', '/guide/sqlite'),
-      page('Jobs', '/guide/join'),
-      page('State machine', '/guide/own-state-machine'),
+      page('Raft', '/guide/learn'),
       page('Server', '/operate/server'),
-      page('Reference', '/reference/join-cluster'),
+      page('Library', '/guide/own-state-machine'),
+      page('kontiki run', '/guide/existing-app'),
+      page('Operation', '/operate/deploy'),
+      page('Reference', '/reference/glossary'),
       page('Internals', '/architecture'),
       playground('Playground'),
     ],

@@ -23,7 +23,7 @@ export const page = (text: string, link: string): Page => ({ text, link });
 function groupsIn(markdown: string): Group[] {
   const groups = markdown.split(/^#+ /m).map(section => ({
     text: section.split('\n')[0]!,
-    items: [...section.matchAll(/^\S+ \[(.+)\]\((.+)\.md\)$/gm)].map(([, text, path]) =>
+    items: [...section.matchAll(/^ *\S+ \[(.+)\]\((.+)\.md\)$/gm)].map(([, text, path]) =>
       page(text!, path === '../ARCHITECTURE' ? '/architecture' : `/${path}`),
     ),
   }));
@@ -39,7 +39,7 @@ function decisions(): Page[] {
     });
 }
 
-/** Three sidebars: the paths, the reference and the internals. A page shows the one that lists it. */
+/** Three sidebars: the guides with operation, the reference and the internals. A page shows the one that lists it. */
 export function sidebars(): Record<string, Group[]> {
   const [paths, reference, internals] = read('contents.md')
     .split(/^(?=## (?:Reference|Internals)$)/m)

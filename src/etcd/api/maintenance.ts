@@ -56,7 +56,7 @@ export interface StatusResponse {
 }
 
 export interface StatusProblem {
-  /** A name from the table in docs/operate/health.md, such as `LINK_DOWN`. */
+  /** A name from the table in docs/operate/troubleshooting.md, such as `LINK_DOWN`. */
   name: string;
   /** The member that has the problem; empty for the cluster. */
   subject: string;

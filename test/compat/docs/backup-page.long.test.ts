@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { Sandbox } from '../programs/sandbox.ts';
 import { samplesOf } from './pages.ts';
 
-const [program] = samplesOf('docs/operate/library-backup.md', 'js');
+const [program] = samplesOf('docs/operate/backup.md', 'js');
 const [ownStore] = samplesOf('docs/reference/backups.md', 'js');
 
 /** Answers the three statements of the sample. */

@@ -10,7 +10,14 @@ import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { RunningProgram, Sandbox } from '../programs/sandbox.ts';
-import { allSamples, commandsIn, installCommands, samplesOf, textOf } from './pages.ts';
+import {
+  allSamples,
+  commandsIn,
+  installCommands,
+  type Sample,
+  samplesOf,
+  textOf,
+} from './pages.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 const TEST_MS = 180_000;
@@ -36,7 +43,10 @@ function script(name: string, text: string): void {
   chmodSync(join(sandbox.folder, name), 0o700);
 }
 
-const commandsOf = (page: string) => commandsIn(samplesOf(page, 'sh'));
+/** The proofs in test/platforms have a Kubernetes. */
+const localCommands = (samples: readonly Sample[]) =>
+  commandsIn(samples.filter(({ text }) => !/\b(?:kubectl|helm) /.test(text)));
+const commandsOf = (page: string) => localCommands(samplesOf(page, 'sh'));
 const stopAll = () => Promise.all(running.splice(0).map(program => program.kill('SIGTERM')));
 
 function here(line: string): string {
@@ -128,10 +138,11 @@ test(
 test(
   'docs/operate/run-and-resize.md: a member comes and goes, and the history is compacted',
   async () => {
-    const [add, serveNew, ...lines] = commandsOf('docs/operate/run-and-resize.md');
+    const [scaleDown, add, serveNew, ...lines] = commandsOf('docs/operate/run-and-resize.md');
+    const [, compact] = commandsOf('docs/operate/troubleshooting.md');
     await start(add!).ended();
     await serve(serveNew!);
-    for (const line of lines) await start(line).ended();
+    for (const line of [...lines, scaleDown!, compact!]) await start(line).ended();
     await members.get('d')!.says('was removed');
     await loseDisk('d');
   },
@@ -171,8 +182,9 @@ test(
 test(
   "docs/operate/recovery.md: a disk and a machine are replaced, and one member's data goes on alone",
   async () => {
-    const [add, serveNew] = commandsOf('docs/operate/run-and-resize.md');
-    const [status, remove, defrag, ask, accept] = commandsOf('docs/operate/recovery.md');
+    const [, add, serveNew] = commandsOf('docs/operate/run-and-resize.md');
+    const [defrag] = commandsOf('docs/operate/troubleshooting.md');
+    const [status, remove, ask, accept] = commandsOf('docs/operate/recovery.md');
     await loseDisk('b');
     await serve(asMember(SERVE, 1));
     await succeeds(status!);
@@ -224,7 +236,5 @@ test(
 );
 
 test('no command of the manual is left out', () => {
-  // The proofs in test/platforms have a Kubernetes.
-  const local = commandsIn(allSamples('sh')).filter(line => !line.startsWith('kubectl '));
-  expect(local.filter(line => !tried.has(line))).toEqual([]);
+  expect(localCommands(allSamples('sh')).filter(line => !tried.has(line))).toEqual([]);
 });

@@ -22,13 +22,11 @@ function filesIn(dir: string): string[] {
   return all.filter(file => file.endsWith('.ts')).map(file => `${dir}/${file}`);
 }
 
-test('each message in the tables of the pages on troubleshooting and messages is in the sources', () => {
+test('each message in the tables of the page on troubleshooting is in the sources', () => {
   const files = filesIn('src').filter(file => !file.endsWith('.test.ts'));
   const text = files.map(file => readFileSync(file, 'utf8')).join('\n');
   const sources = text.replace(/['`] \+\n\s*['`]/g, '');
-  const page = ['operate/troubleshooting', 'reference/messages']
-    .map(name => readFileSync(`docs/${name}.md`, 'utf8'))
-    .join('');
+  const page = readFileSync('docs/operate/troubleshooting.md', 'utf8');
   const cells = [...page.matchAll(/^\| (`.*?`) \|/gm)].flatMap(([, cell]) => cell!.split('`, `'));
   const quoted = cells.map(cell => cell.replaceAll('`', '')).filter(cell => cell.includes(' '));
   expect(quoted.length).toBeGreaterThan(10);
@@ -42,7 +40,7 @@ test('each command, flag and call in the pages for operators is used by a test',
     ...['run-and-resize', 'recovery', 'security', 'upgrade', 'troubleshooting', 'health'].map(
       name => `operate/${name}`,
     ),
-    ...['membership', 'recovery', 'tls', 'messages', 'server'].map(name => `reference/${name}`),
+    ...['membership', 'tls', 'server'].map(name => `reference/${name}`),
   ];
   const code = pages.flatMap(page => [...readFileSync(`docs/${page}.md`, 'utf8').matchAll(CODE)]);
   const typed = new Set(code.flatMap(([, block, inline]) => (block ?? inline)!.match(TYPED) ?? []));

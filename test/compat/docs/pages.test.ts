@@ -55,9 +55,9 @@ test('among the paths, no page names the first releases', () => {
 
 test('the addresses that messages name are there', () => {
   const ofReleases = Object.entries({
-    guide: 'checkpoints failures instances join locks orms schedules sqlite sqlite-data stores',
+    guide: 'checkpoints instances join locks orms schedules sqlite sqlite-data stores',
     operate:
-      'backup compose-and-systemd divergence health kubernetes library-backup permissions recovery security startup troubleshooting upgrade',
+      'backup compose-and-systemd divergence health kubernetes permissions recovery security startup troubleshooting upgrade',
     reference: 'backups etcd guarantees join-cluster metrics tls',
   }).flatMap(([folder, names]) => names.split(' ').map(name => `${folder}/${name}`));
   const sources = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(file =>
@@ -108,7 +108,7 @@ test('the tables of errors, options and figures are those of the sources (npm ru
 });
 
 test('the table of problems has each name once', () => {
-  const table = textOf('docs/operate/health.md').split('\n## Named problems')[1]!;
+  const table = textOf('docs/operate/troubleshooting.md').split('\n## Named problems')[1]!;
   const cells = [...table.matchAll(/^\| [^|]+ \| ([^|]+) \|/gm)].map(([, names]) => names!);
   expect(
     cells

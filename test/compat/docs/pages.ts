@@ -14,7 +14,6 @@ export const PAGES = ['.', 'docs', ...SECTIONS].flatMap(folder => {
 /** Their samples need an etcd, a database, damaged data or a platform, and belong to the tests and proofs of their subject. */
 export const WITH_OWN_TESTS = [
   'operate/backup',
-  'operate/library-backup',
   'reference/backups',
   'guide/client',
   'guide/frameworks',
@@ -25,7 +24,6 @@ export const WITH_OWN_TESTS = [
   'operate/from-preload',
   'guide/payload',
   'operate/deploy-with-disks',
-  'operate/deploy-run',
   'reference/helm-app',
   'guide/stores',
   'operate/divergence',

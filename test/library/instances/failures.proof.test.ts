@@ -1,4 +1,4 @@
-// The table of pauses in docs/guide/failures.md, with real processes and each built-in store. A stopped process
+// The table of pauses in docs/reference/guarantees.md, with real processes and each built-in store. A stopped process
 // imitates a failed machine.
 
 import { randomUUID } from 'node:crypto';

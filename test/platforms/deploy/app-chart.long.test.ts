@@ -46,7 +46,7 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     ['the manual', OF_MANUAL],
     ['the reference', OF_MANUAL + OF_REFERENCE],
     ['the example', OF_EXAMPLE],
-    ['kontiki run', samplesOf('docs/operate/deploy-run.md', 'yaml')[0]!.text],
+    ['kontiki run', samplesOf('docs/operate/deploy-with-disks.md', 'yaml')[1]!.text],
   ])('the values of %s pass the lint, and have at most 15 lines', (_, text) => {
     run('helm', 'lint', '--strict', CHART, ...valuesArgs(text));
     expect(text.trim().split('\n').length).toBeLessThanOrEqual(15);

@@ -12,7 +12,7 @@ import { PLAIN, PLAIN_VALUES, template, templateOver } from './charts.ts';
 import { run } from './tools.ts';
 
 const CHART = 'deploy/helm/kontiki';
-const PAGE = 'docs/operate/kubernetes.md';
+const PAGES = ['kubernetes', 'run-and-resize', 'backup', 'recovery'];
 const EXAMPLES = readdirSync(`${CHART}/examples`);
 const example = (name: string) => `--values=${CHART}/examples/${name}`;
 
@@ -48,8 +48,8 @@ describe.runIf(hasProgram('helm'))('helm', () => {
     },
   );
 
-  test('the values that the Kubernetes page sets are rendered', () => {
-    const text = samplesOf(PAGE, 'sh')
+  test('the values that the manual sets are rendered', () => {
+    const text = PAGES.flatMap(page => samplesOf(`docs/operate/${page}.md`, 'sh'))
       .map(sample => sample.text)
       .join('');
     const settings = [...text.matchAll(/--set (\S+)/g)].map(([, setting]) =>
@@ -181,8 +181,8 @@ describe.runIf(hasProgram('helm'))('helm', () => {
 });
 
 test('the pages on Kubernetes name every example', () => {
-  const text = [PAGE, 'docs/reference/helm.md', 'docs/reference/older-releases.md']
-    .map(textOf)
+  const text = ['operate/kubernetes', 'operate/health', 'reference/helm']
+    .map(page => textOf(`docs/${page}.md`))
     .join('');
   expect(EXAMPLES.filter(name => !text.includes(`examples/${name}`))).toEqual([]);
 });

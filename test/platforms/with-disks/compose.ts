@@ -18,8 +18,8 @@ export async function liveOnCompose(lab: Lab, project: string) {
   await step('up, with an import', async () => {
     await manual('VACUUM INTO');
     await manual('docker compose create');
-    await manual('docker compose cp');
-    await manual('HAS_DATA=true');
+    await manual('docker compose cp import.db');
+    await manual('--wait\necho "HAS_DATA=true"');
   });
   using bookings = new Bookings(lab, 'http://127.0.0.1:8001', 'http://127.0.0.1:8002');
   await bookings.check();

@@ -6,7 +6,10 @@ import type { Lab } from '../lab/lab.ts';
 
 const PAGES = [
   'operate/deploy-with-disks',
-  'operate/library-backup',
+  'operate/console',
+  'operate/run-and-resize',
+  'operate/backup',
+  'operate/upgrade',
   'operate/recovery',
   'reference/helm-app',
 ];
@@ -14,13 +17,8 @@ const PAGES = [
 /** Runs the one block that contains `part`, after the replacements. */
 export type Manual = (part: string, replacements?: Record<string, string>) => Promise<string>;
 
-export function manualIn(
-  lab: Lab,
-  project: string,
-  always: Record<string, string> = {},
-  pages: readonly string[] = PAGES,
-): Manual {
-  const blocks = pages.flatMap(page => samplesOf(`docs/${page}.md`, 'sh').map(({ text }) => text));
+export function manualIn(lab: Lab, project: string, always: Record<string, string> = {}): Manual {
+  const blocks = PAGES.flatMap(page => samplesOf(`docs/${page}.md`, 'sh').map(({ text }) => text));
   return (part, replacements = {}) => {
     const found = [...new Set(blocks.filter(text => text.includes(part)))];
     assert.equal(found.length, 1, `one block of the manual has: ${part}`);

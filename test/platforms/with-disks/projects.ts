@@ -55,7 +55,7 @@ export function buildShop(project: string, images: string): void {
     recipes.find(({ text }) => text.startsWith('// cluster.js'))!,
     recipes.find(({ text }) => text.startsWith('// db.js') && text.includes('knexClient('))!,
     ...samplesOf('docs/guide/web-app.md', 'dockerfile'),
-    ...samplesOf('docs/operate/deploy-with-disks.md', 'gitignore', 'yaml'),
+    ...samplesOf('docs/operate/deploy-with-disks.md', 'gitignore', 'yaml').slice(0, 2),
   ];
   for (const { text } of blocks) write(/^\S+ (\S+)/.exec(text)![1]!, text);
   buildImage(project, 'shop:1', images);
@@ -85,9 +85,9 @@ export function buildPocketBase(project: string, images: string): void {
   cpSync(join(import.meta.dirname, 'pocketbase'), project, { recursive: true });
   write('package.json', '{}');
   install(project, '@aws-sdk/client-s3');
-  const [, dockerfile] = samplesOf('docs/operate/deploy-run.md', 'dockerfile');
+  const [, dockerfile] = samplesOf('docs/operate/deploy-with-disks.md', 'dockerfile');
   write('Dockerfile', dockerfile!.text);
-  write('values.yaml', samplesOf('docs/operate/deploy-run.md', 'yaml')[0]!.text);
+  write('values.yaml', samplesOf('docs/operate/deploy-with-disks.md', 'yaml')[1]!.text);
   write('.dockerignore', samplesOf('docs/operate/deploy-with-disks.md', 'gitignore')[0]!.text);
   for (const release of [1, 2, 3]) {
     run('go', 'build', `-ldflags=-s -X main.release=${release}`, '-o', 'pocketbase');

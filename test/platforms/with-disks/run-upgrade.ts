@@ -10,11 +10,8 @@ import { writeReleasedChart } from '../deploy/charts.ts';
 import { eventually, step } from '../deployment/steps.ts';
 import { buildImage, type Lab } from '../lab/lab.ts';
 import { startBucket } from './bucket.ts';
-import { manualIn } from './manual.ts';
 import { install } from './projects.ts';
 import { Release } from './release.ts';
-
-const PAGE = 'operate/deploy-run';
 
 /** Each seat has a row and an upload, and is listed only with both. */
 const SERVER = `
@@ -46,14 +43,15 @@ ${withFile('')}`;
 
 /** shop:1 has the last release, shop:2 has --file-only, shop:3 gains the folder, and shop:4 is the manual's usual image. */
 export async function buildUploads(project: string, images: string): Promise<void> {
-  const blocks = (language: string, page = PAGE) =>
+  const blocks = (language: string, page = 'operate/deploy-with-disks') =>
     samplesOf(`docs/${page}.md`, language).map(({ text }) => text);
-  const [usual, , gain] = blocks('dockerfile') as [string, string, string];
+  const usual = blocks('dockerfile')[0]!;
+  const gain = blocks('dockerfile', 'operate/upgrade')[0]!;
   writeFiles(project, {
     'package.json': '{ "type": "module" }',
     'server.js': SERVER,
-    'values.yaml': blocks('yaml')[0]!,
-    '.dockerignore': blocks('gitignore', 'operate/deploy-with-disks')[0]!,
+    'values.yaml': blocks('yaml')[1]!,
+    '.dockerignore': blocks('gitignore')[0]!,
   });
   install(project, '@aws-sdk/client-s3', 'lmdb');
   writeReleasedChart(join(project, 'released-chart'), 'kontiki-app');
@@ -72,23 +70,22 @@ export async function buildUploads(project: string, images: string): Promise<voi
 export async function gainFolder(lab: Lab, project: string) {
   using _bucket = startBucket(lab, project);
   using shop = new Release(lab, project, 'shop');
-  const ofRun = manualIn(lab, project, {}, [PAGE]);
   const shell = (pod: string, script: string) =>
     shop.kubectl('exec', pod, '--', 'sh', '-ec', script);
   const others = ['shop-1', 'shop-2'];
   await step('an install of the last release', async () => {
     const chart = 'node_modules/kontiki/deploy/helm/kontiki-app';
     await shop.manual('--from-env-file=bucket.env');
-    await ofRun('shop-token');
+    await shop.manual('shop-token');
     await shop.manual(`install shop ${chart} -f values.yaml\n`, { [chart]: './released-chart' });
     await shop.rolledOut();
     await shop.serve();
   });
   await shop.changeUnnoticed('the new release, and the uploads on the first pod', 3, async () => {
     await shop.upgrade({ image: 'shop:2', spread: { nodes: 'ScheduleAnyway' } });
-    await ofRun('transfer-leader');
+    await shop.manual('transfer-leader shop-0');
     for (const pod of others) await shell(pod, 'mkdir -p /data/uploads');
-    await ofRun('--skip-old-files');
+    await shop.manual('--skip-old-files');
     for (const pod of others) await shell(pod, 'touch /data/uploads/stale');
   });
   await shop.change('the folder is gained', 3, async () => {

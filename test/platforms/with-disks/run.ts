@@ -13,7 +13,6 @@ import { manualIn } from './manual.ts';
 import { OLD_FILE, OLD_SEATS } from './projects.ts';
 import { Release, WITHOUT_WAIT } from './release.ts';
 
-const PAGES = ['operate/deploy-run'];
 /** The leader stores the writes every three seconds. The rest allows for the upload on a busy machine. */
 const BACKUP_LAG_MS = 8000;
 
@@ -21,14 +20,13 @@ export async function liveUnderRun(lab: Lab, project: string) {
   using _bucket = startBucket(lab, project);
   using shop = new Release(lab, project, 'shop');
   const { manual } = shop;
-  const ofRun = manualIn(lab, project, {}, PAGES);
 
   await step('an install, and an import', async () => {
     await manual('--from-env-file=bucket.env');
-    await ofRun('shop-token');
+    await manual('shop-token');
     await manual('install shop node_modules/kontiki/deploy/helm/kontiki-app -f values.yaml\n');
     await shop.rolledOut();
-    await ofRun('kubectl cp');
+    await manual('kubectl cp import.tar');
     await shop.serve();
   });
   const { bookings } = shop;
@@ -61,7 +59,7 @@ export async function liveUnderRun(lab: Lab, project: string) {
     await bookings.check();
     const later = bookings.acknowledged.at(-1);
     await pause(BACKUP_LAG_MS);
-    await ofRun('kontiki backup export', { TIME });
+    await manual('export $KONTIKI_BACKUP', { TIME });
     await shop.isHealthy(3);
     await bookings.check([before, bookings.acknowledged.length]);
     assert.ok((await bookings.rows()).every(({ id }) => id !== later));
@@ -71,18 +69,17 @@ export async function liveUnderRun(lab: Lab, project: string) {
 }
 
 export async function liveUnderRunOnCompose(lab: Lab, project: string) {
-  const always = { 'docker compose': 'docker-compose' };
-  const ofRun = manualIn(lab, project, always, PAGES);
+  const manual = manualIn(lab, project, { 'docker compose': 'docker-compose' });
   await step('up, and an import', async () => {
-    await ofRun('run.yaml');
-    await ofRun('docker compose cp');
+    await manual('run.yaml');
+    await manual('docker compose cp import.tar');
   });
   using bookings = new Bookings(lab, 'http://127.0.0.1:8001', 'http://127.0.0.1:8002');
   await bookings.check();
   await step('a release with a migration', async () => {
     const env = join(project, '.env');
     writeFileSync(env, replaced(readFileSync(env, 'utf8'), 'shop:1', 'shop:2'));
-    await manualIn(lab, project, always)('--wait $node');
+    await manual('--wait $node');
     assert.ok('price' in (await bookings.rows())[0]!);
     await bookings.check();
   });

@@ -44,7 +44,7 @@ type Node = KontikiNode<Counter>;
 const ALL = [1, 2, 3];
 const EVERY_SECOND = { cron: '* * * * * *', onError() {} };
 
-const ALERT = samplesOf('docs/operate/production.md', 'js').find(({ text }) =>
+const ALERT = samplesOf('docs/operate/health.md', 'js').find(({ text }) =>
   text.includes('verdict'),
 )!;
 

@@ -102,8 +102,7 @@ export function describeNodeLoss(loss: NamedLoss, backups: string): string {
   return lossReport(loss, {
     effects: 'Locks that are held would expire, and no fencing token would be used twice.',
     backups,
-    restoreInstead: () =>
-      'To restore it instead, see docs/operate/library-backup.md#restore-a-backup',
+    restoreInstead: () => 'To restore it instead, see docs/operate/backup.md#restore-a-backup',
   });
 }
 

@@ -46,6 +46,6 @@ export function misfitText(fit: Fit, filesFrom: string): string | null {
     case 'needsFile':
       return 'the cluster has only a database so far. Give its path in the folder as the first --file.';
     case 'needsFilesFrom':
-      return 'the cluster has only the database so far, and the nodes may have different files beside it. Give each node --files-from with the peer address of the node whose files count, usually the active one (docs/guide/existing-app.md).';
+      return 'the cluster has only the database so far, and the nodes may have different files beside it. Give each node --files-from with the peer address of the node whose files count, usually the active one (docs/operate/upgrade.md).';
   }
 }

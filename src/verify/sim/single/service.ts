@@ -1,5 +1,5 @@
 // One fault in a healthy service of one, two, three or five instances, with the options that joinCluster() chooses for a
-// store. Nothing acknowledged may be lost, and the outage is bounded by the table in docs/guide/failures.md.
+// store. Nothing acknowledged may be lost, and the outage is bounded by the table in docs/reference/guarantees.md.
 
 import { optionsWithStore } from '../../../library/instances/base/defaults.ts';
 import { isHeld } from '../../../shared/coordination/locks/lock.ts';

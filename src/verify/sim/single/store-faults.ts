@@ -1,4 +1,4 @@
-// The faults of a service's store: it is slow, fails for a while, or loses data (docs/guide/failures.md).
+// The faults of a service's store: it is slow, fails for a while, or loses data (docs/reference/guarantees.md).
 
 import type { Platform } from '../instances/platform.ts';
 import type { Prng } from '../time/prng.ts';

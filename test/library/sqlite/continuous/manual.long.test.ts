@@ -1,4 +1,4 @@
-// Follows docs/operate/library-backup.md and the guides' backups.mjs with the built package, one real process and a real MinIO.
+// Follows docs/operate/backup.md and the guides' backups.mjs with the built package, one real process and a real MinIO.
 
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -13,10 +13,12 @@ import { until } from '../../../support/process-wait.ts';
 import { onQuietMachine } from '../../../support/proof.ts';
 import { hasProgram } from '../../../support/requirements.ts';
 
-const PAGE = 'docs/operate/library-backup.md';
+const PAGE = 'docs/operate/backup.md';
 const [, turnOn] = samplesOf(PAGE, 'js').map(({ text }) => text);
-// test/platforms/with-disks/seats.ts runs the others.
-const commands = commandsIn(samplesOf(PAGE, 'sh')).filter(line => !line.startsWith('kubectl '));
+// The others are for the server or for Kubernetes.
+const commands = commandsIn(samplesOf(PAGE, 'sh')).filter(line =>
+  /^(?:npx |mv shop-data |KONTIKI_)/.test(line),
+);
 
 /** Has the settings of the page, and evaluates each line of its input. */
 const serverFor = (bucket: string) => `

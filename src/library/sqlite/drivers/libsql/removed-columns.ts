@@ -38,7 +38,7 @@ export class RemovedColumns {
     const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
     warnOn(
       this.#source,
-      `a migration has removed or renamed ${names.slice(0, NAMES_MAX).join(', ')}${more}. If that was not intended, as when an older release synchronizes the schema with its models, get the data back by a restore to a time before ${new Date(changedAt).toISOString()} (docs/operate/library-backup.md#undo-a-wrong-delete).`,
+      `a migration has removed or renamed ${names.slice(0, NAMES_MAX).join(', ')}${more}. If that was not intended, as when an older release synchronizes the schema with its models, get the data back by a restore to a time before ${new Date(changedAt).toISOString()} (docs/operate/backup.md#undo-a-wrong-delete).`,
     );
   }
 }

@@ -113,7 +113,7 @@ const LAST_RESORTS: Procedures = {
 /** In the order in which the operator considers them. */
 export const PROCEDURES: readonly Procedures[] = [REPAIRS, CHOICES, LAST_RESORTS];
 
-/** Kubernetes does not replace the other pods while one is not ready (docs/operate/kubernetes.md). */
+/** Kubernetes does not replace the other pods while one is not ready (docs/reference/helm.md). */
 export function finishRollout({ deployment }: Pick<Task, 'deployment'>): Promise<boolean> {
   return restart(deployment.pods.filter(pod => pod.values !== deployment.values));
 }

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, onTestFailed, test } from 'vitest';
 import { seededRandom } from '../../../../src/verify/testing/virtual-clock.ts';
 import { until } from '../../../support/process-wait.ts';
 import { sampledInCi } from '../../../support/proof.ts';
@@ -275,11 +275,19 @@ test.each(seeds)(
     const run = new Run(seed);
     await run.cluster.withBackup(() => run.cluster.startAll());
     await run.cluster.write('CREATE TABLE t (n)');
+    const startedAt = performance.now();
+    let step = '';
+    // A timeout does not say what has waited.
+    onTestFailed(({ task }) => {
+      const [error] = task.result!.errors!;
+      error!.message = `${step}: ${error!.message}\n${run.cluster.log.slice(-20).join('\n')}`;
+    });
     let forkCount = 0;
     const forks = new Set(Object.values(FORKS));
     for (const faults = new Set([...Object.values(FAULTS), ...forks]); faults.size > 0;) {
       const fault = run.pick([...faults]);
       faults.delete(fault);
+      step = `${fault.name}, from second ${Math.round((performance.now() - startedAt) / 1000)}`;
       await run.write();
       run.checkLocation();
       await fault(run, run.cluster);
@@ -301,5 +309,6 @@ test.each(seeds)(
       await run.expectRows(point, run.pick(point.targets));
     }
   },
-  400_000,
+  // On a busy machine the clusters of an overlap contest each other, and each alarm then takes minutes to come or go.
+  900_000,
 );

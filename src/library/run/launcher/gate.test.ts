@@ -4,21 +4,32 @@ import { Dice } from '../../../../test/support/dice.ts';
 import { Gate } from './gate.ts';
 
 // The test ends batches and confirmations in any order, and knows when each one began.
-test.each([1, 2, 3])(
-  'a piece passes only after its writes and a round that began after its request: seed %i',
-  async seed => {
+test.each([1, 2, 3].flatMap(seed => [false, true].map(settles => ({ seed, settles }))))(
+  'a piece passes only after its writes and a round that began after its request: seed $seed, events $settles',
+  async ({ seed, settles }) => {
     const dice = new Dice(seed);
     const state = { time: 0, written: 0, taken: 0, replicated: 0, confirmedSince: -1 };
     const running: (() => void)[] = [];
+    const later = () => new Promise<void>(resolve => running.push(resolve));
     const round = async (ended: () => void = () => {}) => {
       const begunAt = ++state.time;
-      await new Promise<void>(resolve => running.push(resolve));
+      await later();
       state.confirmedSince = Math.max(state.confirmedSince, begunAt);
       ended();
     };
+    // As with a folder's events, callers share a wait until it begins, and a write shows only after a later wait.
+    let [seen, open] = [0, null as Promise<void> | null];
+    const awaitEvents = async () => {
+      await later();
+      open = null;
+      const { written } = state;
+      await later();
+      seen = Math.max(seen, written);
+    };
     const changes = {
+      ...(settles && { settle: () => (open ??= awaitEvents()) }),
       get hasChanges() {
-        return state.written > state.taken;
+        return (settles ? seen : state.written) > state.taken;
       },
       take: () => [] as never,
     };

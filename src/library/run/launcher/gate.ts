@@ -33,6 +33,8 @@ export class Gate {
   readonly #batches = { wanted: 0, taken: 0, committed: 0 };
   readonly #rounds = { wanted: 0, begun: 0, confirmed: 0 };
   #waiters: Waiter[] = [];
+  /** The pieces that wait for the same events share one look at the changes. */
+  #shared: { readonly settled: Promise<void>; readonly batch: Promise<number> } | null = null;
   #isWriting = false;
   #isConfirming = false;
   #alongside: RosterChange | undefined;
@@ -69,8 +71,10 @@ export class Gate {
   /** Returns null if what the application has sent so far may pass now, and otherwise a promise. Both can fail. */
   pass(ticket: Ticket = CONFIRMED): Promise<void> | null {
     const settled = this.#parts.changes.settle?.();
-    if (settled === undefined) return this.#passSettled(ticket);
-    return settled.then(() => this.#passSettled(ticket) ?? undefined);
+    if (settled === undefined) return this.#passWith(this.#look(), ticket);
+    if (this.#shared?.settled !== settled)
+      this.#shared = { settled, batch: settled.then(() => this.#look()) };
+    return this.#shared.batch.then(batch => this.#passWith(batch, ticket) ?? undefined);
   }
 
   /** Rule 30: as pass(), once the application has ended. */
@@ -79,14 +83,19 @@ export class Gate {
     return this.pass();
   }
 
-  #passSettled(ticket: Ticket): Promise<void> | null {
+  /** Returns the batch that has, or will have, everything that the application has committed so far. */
+  #look(): number {
     const { changes, ended } = this.#parts;
-    let batch = this.#batches.taken;
     try {
-      if (!ended.signal.aborted && changes.hasChanges) batch += 1;
+      if (!ended.signal.aborted && changes.hasChanges) return this.#batches.taken + 1;
     } catch (error) {
       ended.abort(error);
     }
+    return this.#batches.taken;
+  }
+
+  #passWith(batch: number, ticket: Ticket): Promise<void> | null {
+    const { ended } = this.#parts;
     // Rule 9: the gate never opens again.
     if (ended.signal.aborted) return Promise.reject(ended.signal.reason);
     const isOpen = batch <= this.#batches.committed && ticket < this.#rounds.confirmed;

@@ -34,6 +34,8 @@ export interface RunFlags extends DataFlags, LogFlags {
 const PORT = 3000;
 const NAME = 'app';
 const TOKEN_CHARS_MIN = 16;
+/** The heap has an entry for each file, and the garbage that V8 allows is a share of the heap. */
+const HEAP_GROWTH_PERCENT = 20;
 /** With these, any time of the last week can be restored. */
 const BACKUPS = { continuous: true, cron: '0 3 * * *', keep: 8 };
 const TLS_VARIABLES = [
@@ -51,7 +53,7 @@ export function run(this: CliContext, flags: RunFlags, ...command: string[]): Pr
   return reporting(this, async () => {
     const settings = settingsOf(flags, env);
     const logger = runLogger(this.process, flags, name => variable(env, name));
-    tuneCollector();
+    tuneCollector(HEAP_GROWTH_PERCENT);
     const location = flags.backup ?? variable(env, 'KONTIKI_BACKUP');
     const opened = location === undefined ? undefined : await openStore(location, env);
     const backups = opened && { ...BACKUPS, store: opened.store };

@@ -8,7 +8,7 @@ import { tuningFor } from './gc-tuning.ts';
 const UNTUNED = { flags: [], boundsYoungGeneration: false };
 
 test('the V8 of Node 26 lets heap and buffers grow by half', () => {
-  expect(tuningFor('14.6.202.34-node.59', '')).toEqual({
+  expect(tuningFor('14.6.202.34-node.59', '', 50)).toEqual({
     flags: [
       '--external-memory-accounted-in-global-limit',
       '--heap-growing-percent=50',
@@ -21,17 +21,17 @@ test('the V8 of Node 26 lets heap and buffers grow by half', () => {
 test.each(['14.7.1', '14.10.1', '15.0.1', ''])(
   'the unknown V8 "%s" keeps its defaults',
   version => {
-    expect(tuningFor(version, '')).toEqual(UNTUNED);
+    expect(tuningFor(version, '', 50)).toEqual(UNTUNED);
   },
 );
 
 test("the user's flags stay in force", () => {
   const given = '--heap_growing_percent=10 --max-semi-space-size=64';
-  expect(tuningFor('14.6.202', given)).toEqual(UNTUNED);
+  expect(tuningFor('14.6.202', given, 50)).toEqual(UNTUNED);
 });
 
 test('the running V8 has every flag that is chosen for it', () => {
-  const { flags, boundsYoungGeneration } = tuningFor(process.versions.v8, '');
+  const { flags, boundsYoungGeneration } = tuningFor(process.versions.v8, '', 50);
   if (IS_PROOF) expect(flags, 'a supported release of Node needs a row in FLAGS').not.toEqual([]);
   const chosen = boundsYoungGeneration ? [...flags, '--semi-space-growth-factor'] : flags;
   const options = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });

@@ -12,14 +12,14 @@ const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
 /**
  * The flags for full collections, by the version of V8. A server's heap is small compared with the buffers that pass
  * through it, so V8 would run a full collection every few megabytes. These flags count buffers as part of the heap, and
- * let both grow by half.
+ * let both grow by the given percentage.
  */
-const FLAGS: Readonly<Record<string, readonly string[]>> = {
+const FLAGS: Readonly<Record<string, (percent: number) => readonly string[]>> = {
   // Node 26
-  '14.6': [
+  '14.6': percent => [
     '--external-memory-accounted-in-global-limit',
-    '--heap-growing-percent=50',
-    '--external-memory-max-growing-factor=1.5',
+    `--heap-growing-percent=${percent}`,
+    `--external-memory-max-growing-factor=${1 + percent / 100}`,
   ],
 };
 
@@ -28,22 +28,22 @@ interface Tuning {
   readonly boundsYoungGeneration: boolean;
 }
 
-export function tuneCollector(): void {
+export function tuneCollector(growthPercent = 50): void {
   const nodeOptions = [...process.execArgv, process.env.NODE_OPTIONS].join(' ');
-  const { flags, boundsYoungGeneration } = tuningFor(process.versions.v8, nodeOptions);
-  for (const flag of flags) setFlagsFromString(flag);
-  if (boundsYoungGeneration) boundYoungGeneration();
+  const tuning = tuningFor(process.versions.v8, nodeOptions, growthPercent);
+  for (const flag of tuning.flags) setFlagsFromString(flag);
+  if (tuning.boundsYoungGeneration) boundYoungGeneration();
 }
 
 /**
  * A flag that was given to `node` itself stays in force. An unknown V8 keeps its defaults, because any release may
  * remove a flag or change its meaning, and V8 prints an error for a flag that it lacks.
  */
-export function tuningFor(v8Version: string, nodeOptions: string): Tuning {
+export function tuningFor(v8Version: string, nodeOptions: string, growthPercent: number): Tuning {
   const known = FLAGS[v8Version.split('.', 2).join('.')];
   if (known === undefined) return { flags: [], boundsYoungGeneration: false };
   const given = nodeOptions.replaceAll('_', '-');
-  const flags = /heap-growing-percent|external-memory/.test(given) ? [] : known;
+  const flags = /heap-growing-percent|external-memory/.test(given) ? [] : known(growthPercent);
   return { flags, boundsYoungGeneration: !given.includes('semi-space') };
 }
 

@@ -18,7 +18,9 @@ export function inodeOf({ dev, ino }: BigIntStats): bigint {
 }
 
 export function stamp(item: Item, stat: BigIntStats): void {
-  item.inode = inodeOf(stat);
+  const inode = inodeOf(stat);
+  // An equal bigint would be a second object beside the key of the surveyor's map.
+  if (item.inode !== inode) item.inode = inode;
   item.changedNs = stat.ctimeNs;
 }
 

@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import {
   blocksOf,
   type FileEntry,
+  fileEntry,
   locate,
   type Path,
 } from '../../sqlite/import-export/folder-entries.ts';
@@ -53,12 +54,8 @@ export class FileReader {
     // An empty file need not be readable, as tar's placeholder for a link is not.
     if (seen.size === 0n) {
       this.#wals.forget(item);
-      batch.set(item.id, {
-        ...(item.entry as FileEntry),
-        ...accessIn(seen),
-        size: 0,
-        mtimeMs: mtimeIn(seen),
-      });
+      const content = { ...(item.entry as FileEntry), size: 0, mtimeMs: mtimeIn(seen) };
+      batch.set(item.id, fileEntry(item.entry.paths, accessIn(seen), content));
       stamp(item, seen);
       return true;
     }
@@ -73,13 +70,8 @@ export class FileReader {
       const wal = this.#wals.rangeOf(path, item, file, whole);
       const from = wal?.from ?? this.#appendedFrom(path, item, file, whole);
       const size = yield* this.#compare(file, item.id, { ...known, block }, from, wal?.to ?? whole);
-      batch.set(item.id, {
-        ...known,
-        ...accessIn(stat),
-        size,
-        block,
-        mtimeMs: mtimeIn(stat),
-      });
+      const content = { size, block, mtimeMs: mtimeIn(stat) };
+      batch.set(item.id, fileEntry(known.paths, accessIn(stat), content));
       if (from === 0 && wal === null) stamp(item, stat);
       return true;
     } finally {

@@ -20,6 +20,8 @@ import type { Part } from '../state/page-writer.ts';
 const PART_BYTES = 512 * 1024;
 /** What a row costs beyond its bytes. */
 const ROW_BYTES = 100;
+/** Bounds the memory of a batch with many files. */
+const UNLANDED_MAX = 4096;
 const IDS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / BLOCKS_MAX);
 
 /** Returns blocks as the local state has them, with the staged rows. */
@@ -104,8 +106,8 @@ export class NextBatch {
   /** Yields the parts that are full. @param mustLand Afterwards the local state has every part so far. */
   *stage(mustLand = false): Generator<Part, void> {
     while (this.isFull) yield { pages: this.#takePart() };
-    if (!mustLand) return;
-    yield { pages: [], mustLand };
+    if (!mustLand && this.#unlanded.size < UNLANDED_MAX) return;
+    yield { pages: [], mustLand: true };
     this.#unlanded.clear();
   }
 

@@ -6,6 +6,7 @@ import {
   type Access,
   type Entry,
   type FileEntry,
+  fileEntry,
   type Path,
   parentOf,
 } from '../../sqlite/import-export/folder-entries.ts';
@@ -41,6 +42,7 @@ export class Surveyor {
   quietAtMs = Date.now();
   readonly #parts: SurveyorParts;
   readonly #byInode = new Map<bigint, Item>();
+  /** Only files with several names. */
   readonly #readInRound = new Set<Item>();
 
   constructor(parts: SurveyorParts) {
@@ -74,7 +76,7 @@ export class Surveyor {
     if (item !== present) this.unname(path);
     if (item === undefined) {
       const content = { size: 0, block: BLOCK_BYTES, mtimeMs: mtimeIn(stat) };
-      item = batch.add({ kind: 'file', paths: [path], ...accessIn(stat), ...content });
+      item = batch.add(fileEntry([path], accessIn(stat), content));
     } else if (item !== present) {
       // The new name of a rename can be seen before the event of the old one is queued.
       if (item.entry.paths.length >= stat.nlink)
@@ -127,7 +129,8 @@ export class Surveyor {
       if (stat.nlink > item.entry.paths.length) watcher.watchFile(item, path);
       else watcher.retire(item);
       if (why === 'listed' && hasStamp(item, stat) && this.isOld(stat.ctimeNs)) return;
-      if (yield* files.read(path, item, stat)) this.#readInRound.add(item);
+      const hasOtherNames = stat.nlink > 1 || item.entry.paths.length > 1;
+      if ((yield* files.read(path, item, stat)) && hasOtherNames) this.#readInRound.add(item);
       return;
     }
     const target = stat.isSymbolicLink() ? targetAt(root, path) : null;

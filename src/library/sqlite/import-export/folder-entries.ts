@@ -55,6 +55,15 @@ export function decodeEntry(bytes: Uint8Array): Entry | null {
   return entry;
 }
 
+/** A launcher keeps an entry for each file. One that is made by spreading takes half as much memory again. */
+export function fileEntry(
+  paths: readonly Path[],
+  { mode, uid, gid }: Access,
+  { size, block, mtimeMs }: Pick<FileEntry, 'size' | 'block' | 'mtimeMs'>,
+): FileEntry {
+  return { kind: 'file', paths, mode, uid, gid, size, block, mtimeMs };
+}
+
 export function blockCountOf(entry: Entry | null): number {
   return entry?.kind === 'file' ? Math.ceil(entry.size / entry.block) : 0;
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { StoredBackup } from '../members/start/choose-backup.ts';
 import { misdatedFirst, nextMarker, obsoleteMarkers, sequenceOf } from './backup-order.ts';
-import { expiredBackups, isBackupDue, retryDelayMs } from './backup-policy.ts';
+import { BackupFailures, expiredBackups, isBackupDue } from './backup-policy.ts';
 
 const sequence = (files: string[]) => sequenceOf(files, name => !name.startsWith('.'));
 
@@ -82,8 +82,18 @@ test.each([
 );
 
 test('retries slow down to ten minutes, but come just after the next scheduled time', () => {
-  expect([0, 2, 20].map(retries => retryDelayMs(retries, 500, () => 1e9))).toEqual([
-    5000, 20_000, 600_000,
-  ]);
-  expect(retryDelayMs(20, 500, time => time + 7000)).toBe(8000);
+  const failures = new BackupFailures(time => (time === 0 ? 1e9 : time + 7000));
+  const pauses = Array.from({ length: 9 }, () => failures.add('full', 1, 0) / 1000);
+  expect(pauses).toEqual([5, 10, 20, 40, 80, 160, 320, 600, 600]);
+  expect(failures.add('full', 1, 500)).toBe(8000);
+  failures.succeeded();
+  expect([failures.add('full', 1, 0), failures.count]).toEqual([5000, 11]);
+});
+
+test('a failure is reported while a backup is due, and no member has made one', () => {
+  const failures = new BackupFailures(time => time + 7000);
+  expect(failures.current(undefined, () => true)).toBeNull();
+  failures.add('full', 1, 0);
+  expect(failures.current(1, () => true)).toBe('full');
+  expect([failures.current(2, () => true), failures.current(1, () => false)]).toEqual([null, null]);
 });

@@ -16,10 +16,39 @@ export function isBackupDue(last: number, wall: number, times: BackupTimes): boo
   return times(last) <= wall || isFromFuture(last, wall, times);
 }
 
-/** The backoff skips no scheduled time. It ends just after one, so that another member can try first. */
-export function retryDelayMs(retries: number, wall: number, times: BackupTimes): number {
-  const { first, max, afterDue } = RETRY_MS;
-  return Math.min(first * 2 ** retries, max, times(wall) - wall + afterDue);
+/** One node's failed backups: their number, the pause before the next attempt, and the error to report. */
+export class BackupFailures {
+  count = 0;
+  readonly #times: BackupTimes;
+  #inRow = 0;
+  #newest: { readonly text: string; readonly last: number | undefined } | null = null;
+
+  constructor(times: BackupTimes) {
+    this.#times = times;
+  }
+
+  /**
+   * Returns the pause before the retry. It skips no scheduled time, and ends just after one, so that another member can try
+   * first.
+   *
+   * @param last The time of the cluster's last good backup.
+   */
+  add(text: string, last: number | undefined, wall: number): number {
+    const { first, max, afterDue } = RETRY_MS;
+    this.count += 1;
+    this.#newest = { text, last };
+    return Math.min(first * 2 ** this.#inRow++, max, this.#times(wall) - wall + afterDue);
+  }
+
+  succeeded(): void {
+    this.#inRow = 0;
+  }
+
+  /** The newest error, until any member has made a backup, or a corrected clock says that none is due. */
+  current(last: number | undefined, isDue: () => boolean): string | null {
+    const newest = this.#newest;
+    return newest !== null && newest.last === last && isDue() ? newest.text : null;
+  }
 }
 
 /** Of a cluster's backups, oldest first: those beyond `keep` that precede the one that was just verified. */

@@ -7,10 +7,10 @@ import type { Log } from '../../../core/base/log.ts';
 import type { ServiceStatus } from '../../../core/base/member-status.ts';
 import type { Lineage } from '../../../core/members/lineage.ts';
 import {
+  BackupFailures,
   type BackupTimes,
   isBackupDue,
   isFromFuture,
-  retryDelayMs,
 } from '../../../core/replica/backup-policy.ts';
 import type { MapTable } from '../../../shared/coordination/maps/map-table.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
@@ -57,14 +57,11 @@ export class TimedBackups {
   readonly #dueAfter: BackupTimes;
   readonly #stopped = new AbortController();
   readonly #pruner: Pruner;
+  readonly #failures: BackupFailures;
   #timer: Timer | null = null;
   /** Null in a rehearsal, and before begin(). */
   #beganAt: number | null = null;
   #saved = 0;
-  #failed = 0;
-  #retries = 0;
-  /** The last failure, with the time of the last good backup before it. */
-  #failure: { readonly detail: string; readonly after: number } | null = null;
   /** The time of this node's last good backup, which counts even if the map could not be written. */
   #ownLast = 0;
   #lineage: Lineage | undefined;
@@ -73,6 +70,7 @@ export class TimedBackups {
     this.#host = host;
     this.#settings = settings;
     this.#dueAfter = dueAfter;
+    this.#failures = new BackupFailures(dueAfter);
     this.#pruner = new Pruner(host, settings, dueAfter, this.#stopped.signal);
   }
 
@@ -84,17 +82,16 @@ export class TimedBackups {
   get counts(): BackupCounts {
     return {
       backups: this.#saved,
-      backupsFailed: this.#failed,
+      backupsFailed: this.#failures.count,
       lastBackupTime: this.#last / 1000,
       backupOverdueSeconds: Math.floor(this.#overdueMs / 1000),
       lastSegmentTime: (this.#host.uploader()?.lastSegmentAt ?? 0) / 1000,
     };
   }
 
-  /** A failure stays a problem until any node has made a backup, or a corrected clock says that none is due. */
   get status(): ServiceStatus {
     const last = this.#last;
-    const failure = this.#failure?.after === last && this.#isWanted && this.#failure.detail;
+    const failure = this.#failures.current(last, () => this.#isWanted);
     const since =
       last === 0 ? 'none was made yet' : `the last one is from ${new Date(last).toISOString()}`;
     const detail = failure || (this.#overdueMs > 0 && `a timed backup is overdue: ${since}`);
@@ -185,7 +182,7 @@ export class TimedBackups {
     uploader?.backupSaved(backup);
     this.#pruner.pruneLog();
     this.#saved += 1;
-    this.#retries = 0;
+    this.#failures.succeeded();
     this.#ownLast = backup.createdAt.getTime();
     host.log('info', `saved a backup at index ${backup.index}`);
     // Without the record, the next leader only makes its first backup early.
@@ -196,10 +193,9 @@ export class TimedBackups {
 
   #retry(error: unknown): void {
     if (this.#stopped.signal.aborted) return;
-    const ms = retryDelayMs(this.#retries++, wallOf(this.#host.clock), this.#dueAfter);
-    this.#failed += 1;
+    const text = `a timed backup failed: ${messageOf(error)}`;
+    const ms = this.#failures.add(text, this.#last, wallOf(this.#host.clock));
     this.#pruner.pruneLog();
-    this.#failure = { detail: `a timed backup failed: ${messageOf(error)}`, after: this.#last };
     this.#host.failed(
       `a timed backup failed, and is retried in ${Math.ceil(ms / 1000)} s: ${messageOf(error)}`,
     );

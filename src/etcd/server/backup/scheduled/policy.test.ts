@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { BackupFailures } from '../../../../core/replica/backup-policy.ts';
 import { systemCalendar } from '../../../../shared/coordination/system-calendar.ts';
 import { type BackupRecord, NO_BACKUP } from '../../formats/backup-record.ts';
 import { BackupPolicy, CLAIM_EXPIRY_MS, type Role } from './policy.ts';
@@ -47,11 +48,12 @@ test("another member's claim is taken over only after it has expired under a lea
 
 test('a member that fails backs off, but not past the next scheduled time', () => {
   const policy = new BackupPolicy(1, hourly);
+  const failures = new BackupFailures(hourly);
   const tries: number[] = [];
   for (let ms = 0; ms < HOUR + 60_000; ms += 1000) {
     if (!policy.shouldClaim(NO_BACKUP, 'follower', at(ms))) continue;
     tries.push(ms / 1000);
-    policy.failed(at(ms));
+    policy.pause(failures.add('full', undefined, ms), at(ms));
   }
   expect(tries).toEqual([0, 5, 15, 35, 75, 155, 315, 635, 1235, 1835, 2435, 3035, 3601]);
 });

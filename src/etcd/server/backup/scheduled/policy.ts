@@ -1,10 +1,6 @@
 // Decides when a member claims the next backup. Pure: the record and the clocks are arguments.
 
-import {
-  type BackupTimes,
-  isBackupDue,
-  retryDelayMs,
-} from '../../../../core/replica/backup-policy.ts';
+import { type BackupTimes, isBackupDue } from '../../../../core/replica/backup-policy.ts';
 import type { BackupRecord } from '../../formats/backup-record.ts';
 
 /** A claim that has not been renewed for this long belongs to a dead member. */
@@ -30,7 +26,6 @@ export class BackupPolicy {
   #backupSeenAt = LONG_AGO;
   #dueSince: number | null = null;
   #retryAt = LONG_AGO;
-  #failures = 0;
 
   constructor(id: number, times: BackupTimes) {
     this.#id = id;
@@ -49,12 +44,9 @@ export class BackupPolicy {
     return role === 'follower' || now.monotonic - this.#dueSince >= LEADER_DELAY_MS;
   }
 
-  failed({ wall, monotonic }: Clocks): void {
-    this.#retryAt = monotonic + retryDelayMs(this.#failures++, wall, this.#times);
-  }
-
-  succeeded(): void {
-    this.#failures = 0;
+  /** Makes no claim for this long after a failure. */
+  pause(ms: number, { monotonic }: Clocks): void {
+    this.#retryAt = monotonic + ms;
   }
 
   #observe(record: BackupRecord, role: Role, { monotonic }: Clocks): void {

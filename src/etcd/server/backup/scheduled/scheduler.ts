@@ -6,7 +6,7 @@ import { adviceIn } from '../../../../core/base/advice/advice.ts';
 import { every, pause, type Timer, waitAtMost } from '../../../../core/base/clock.ts';
 import { messageOf } from '../../../../core/base/errors.ts';
 import type { WallClock } from '../../../../core/base/host.ts';
-import { isBackupDue } from '../../../../core/replica/backup-policy.ts';
+import { BackupFailures, isBackupDue } from '../../../../core/replica/backup-policy.ts';
 import { MetricsText } from '../../../../shared/health/metrics-text.ts';
 import type { BackupConfig } from '../../config/config.ts';
 import { type BackupRecord, encodeBackupRecord } from '../../formats/backup-record.ts';
@@ -32,13 +32,11 @@ export class BackupScheduler {
   readonly #job: BackupJob;
   readonly #member: Member;
   readonly #policy: BackupPolicy;
+  readonly #failures: BackupFailures;
   readonly #timer: Timer;
   readonly #clock: WallClock;
   readonly #startedAt: number;
   #attempt: { readonly abort: AbortController; readonly done: Promise<void> } | null = null;
-  #failures = 0;
-  /** The last error, and the cluster's last good backup at that time. */
-  #lastFailure: { readonly text: string; readonly after: number | undefined } | null = null;
 
   /** Returns null if this member makes no backups. */
   static start(host: DataHost, member: Member): BackupScheduler | null {
@@ -58,6 +56,7 @@ export class BackupScheduler {
       times: backupTimes(config.schedule, host.backups.calendar),
     };
     this.#policy = new BackupPolicy(member.id, this.#job.times);
+    this.#failures = new BackupFailures(this.#job.times);
     this.#timer = every(this.#clock, POLL_MS, () => this.#poll());
   }
 
@@ -70,14 +69,11 @@ export class BackupScheduler {
     await waitAtMost(this.#job.host.clock, STOP_MS_MAX, this.#attempt.done);
   }
 
-  /** The error of this member's last attempt, until any member has made a backup, or a corrected clock says that none is due. */
   get failure(): string | null {
-    const failure = this.#lastFailure;
-    const isCurrent = failure?.after === this.#member.backupRecord().last?.time;
-    if (failure === null || !isCurrent) return null;
     const last = this.#lastBackup;
-    const isDue = last === null || isBackupDue(last.time, this.#clock.wall(), this.#job.times);
-    return isDue ? failure.text : null;
+    const isDue = () =>
+      last === null || isBackupDue(last.time, this.#clock.wall(), this.#job.times);
+    return this.#failures.current(this.#member.backupRecord().last?.time, isDue);
   }
 
   /** A recovered cluster inherits the record, but not the backup. */
@@ -103,7 +99,7 @@ export class BackupScheduler {
       (last === null ? this.#startedAt : this.#job.times(last.time)) / 1000,
     );
     const failed = 'Backups of this member that failed, or whose command failed.';
-    text.one('kontiki_backup_failures_total', 'counter', failed, this.#failures);
+    text.one('kontiki_backup_failures_total', 'counter', failed, this.#failures.count);
     return text.toString();
   }
 
@@ -136,7 +132,7 @@ export class BackupScheduler {
     if (!isApplied || !this.#hasClaim) return;
     const result = await this.#work(abort).then(
       last => {
-        this.#policy.succeeded();
+        this.#failures.succeeded();
         return { last };
       },
       error => this.#report(error),
@@ -183,9 +179,9 @@ export class BackupScheduler {
       logger.info('a backup was cancelled', { why: error.message });
       return null;
     }
-    this.#failures += 1;
-    this.#lastFailure = { text: messageOf(error), after: this.#member.backupRecord().last?.time };
-    this.#policy.failed(clocks(this.#clock));
+    const now = clocks(this.#clock);
+    const last = this.#member.backupRecord().last?.time;
+    this.#policy.pause(this.#failures.add(messageOf(error), last, now.wall), now);
     logger.error('a backup failed, and will be retried. Check --backup-dir and --backup-command', {
       dir: this.#job.config.dir,
       error: messageOf(error),

@@ -103,7 +103,7 @@ async function failuresOf(
   );
   const clear = (path: string) =>
     rmSync(join(files.folder, path), { recursive: true, force: true });
-  clear(values.resume ? 'unusable' : '');
+  for (const path of values.resume ? ['unusable', 'transformed'] : ['']) clear(path);
   mkdirSync(files.folder, { recursive: true });
   files.write('plan', { names: mutants.map(one => one.name), sources: instrument(mutants) });
   const tests = filesOf(part.tests)

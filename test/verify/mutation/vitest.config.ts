@@ -1,9 +1,11 @@
 // Vitest on the instrumented sources, for measure.ts.
 
+import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { RunFiles } from './run-files.ts';
 
-const { sources } = new RunFiles().read('plan');
+const files = new RunFiles();
+const { sources } = files.read('plan');
 
 export default defineConfig({
   root: process.cwd(),
@@ -15,6 +17,8 @@ export default defineConfig({
     pool: 'threads',
     maxWorkers: 1,
     isolate: false,
+    // The cache's key is the source on disk. A shared cache would run the mutants of an earlier sample.
+    fsModuleCachePath: join(files.folder, 'transformed'),
     restoreMocks: true,
     silent: true,
     update: 'none',

@@ -125,11 +125,11 @@ export const BREAKS = 'breaks';
 export class SlowMachine extends JournalMachine {
   /** Set only for a machine that works elsewhere, as in another thread. */
   working: Promise<void> | null | undefined;
+  isRestoring = false;
   readonly #process: Process;
   readonly #mayBreak: boolean;
   readonly #broken = new Set<string>();
   #rest: (() => unknown[] | null) | null = null;
-  #isRestoring = false;
 
   constructor(disk: Member['journalDisk'], process: Process) {
     super(disk);
@@ -143,6 +143,10 @@ export class SlowMachine extends JournalMachine {
       this.commands.push('half of a command');
       throw new HalfAppliedError('MACHINE_FAILED', 'not-applied', 'a bug in apply().');
     };
+  }
+
+  get isMidBatch(): boolean {
+    return this.#rest !== null;
   }
 
   override apply(commands: readonly Entry[], awaited?: AwaitedResults): unknown[] | null {
@@ -171,10 +175,10 @@ export class SlowMachine extends JournalMachine {
 
   override async restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void> {
     this.#checkIdle();
-    this.#isRestoring = true;
+    this.isRestoring = true;
     await this.#process.wait();
     await super.restore(last, content);
-    this.#isRestoring = false;
+    this.isRestoring = false;
   }
 
   reset(): Promise<void> {
@@ -183,7 +187,7 @@ export class SlowMachine extends JournalMachine {
 
   #checkIdle(): void {
     assert.ok(
-      this.#rest === null && !this.#isRestoring,
+      this.#rest === null && !this.isRestoring,
       'the machine is in the middle of other work',
     );
   }

@@ -141,7 +141,7 @@ async function setAside(
   // First, because after a crash the next repair compares only the files that have not moved yet.
   if (!isVerified) await markUnverified(disk, target);
   for (const name of REPLICA_FILES.filter(name => names.includes(name))) {
-    await move(disk, name, `${target}/${name}`);
+    await move(disk, name, target);
   }
   // Copied, not moved: after a crash the node still needs its id.
   if (names.includes(IDENTITY_FILE)) await copyIdentity(disk, target);
@@ -173,12 +173,14 @@ async function targetDirectory(
   return prefix + (isInterrupted ? last : last + 1);
 }
 
-async function move(disk: Disk, from: Path, to: Path): Promise<void> {
+async function move(disk: Disk, from: Path, target: Path): Promise<void> {
+  const to = `${target}/${from}`;
   const isDirectory = from === LOG_DIR || from === SNAPSHOT_DIR;
   if (!isDirectory || disk.renamesDirectories === true) return disk.rename(from, to);
   // A file whose creation is not durable yet could otherwise reappear under its old name after a power loss.
   await disk.syncDir(from);
   await disk.makeDir(to);
+  await disk.syncDir(target);
   for (const name of await disk.list(from)) await disk.rename(`${from}/${name}`, `${to}/${name}`);
   await disk.syncDir(to);
   await disk.syncDir(from);

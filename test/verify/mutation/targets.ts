@@ -37,6 +37,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
         tests: [
           /^src\/core\/storage\/(?!memory|system)/,
           /core\/conformance\/log-store\./,
+          /^test\/core\/storage\//,
           /compat\/samples\/newer\./,
           /core\/scenarios\/(salvage|auto-repair)\./,
         ],

@@ -1,0 +1,315 @@
+// The files of a running log, compared with what was appended; and those files with any one part damaged.
+
+import assert from 'node:assert/strict';
+import { test } from 'vitest';
+import { Slab } from '../../../src/core/base/slab.ts';
+import type { Entry } from '../../../src/core/raft/types.ts';
+import {
+  batchBytes,
+  readBatchHeader,
+  readBytes,
+  readPayload,
+} from '../../../src/core/storage/log/batch.ts';
+import { type LogRecord, readRecord } from '../../../src/core/storage/log/record.ts';
+import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
+import { type LogStoreOptions, openLogStore } from '../../../src/core/storage/open.ts';
+import { inspectDirectory } from '../../../src/core/storage/salvage/inspect.ts';
+import { ByteReader } from '../../../src/core/wire/bytes.ts';
+import { forEachCombination } from '../../support/combinations.ts';
+import { Dice } from '../../support/dice.ts';
+import {
+  append,
+  entries,
+  entry,
+  FIRST_STATE,
+  hardState,
+  IDENTITY,
+  image,
+  LogModel,
+  snapshotAt,
+} from '../conformance/storage-fixtures.ts';
+
+const KIB = 1024;
+
+interface Batch {
+  readonly path: string;
+  readonly at: number;
+  readonly bytes: number;
+  readonly sequence: number;
+  readonly records: readonly LogRecord[];
+}
+
+function batchesOn(disk: MemoryDisk, align: number): Batch[] {
+  const batches: Batch[] = [];
+  for (const path of disk.files().filter(name => name.startsWith('log/'))) {
+    const file = disk.peek(path)!;
+    for (let at = align; ;) {
+      const header = readBatchHeader(file, at);
+      if (header === null) break;
+      const bytes = batchBytes(header.payloadBytes, align);
+      const reader = new ByteReader(
+        readPayload(readBytes(file), at, bytes, header, new Slab(1024))!,
+      );
+      const records: LogRecord[] = [];
+      while (reader.remaining > 0) records.push(readRecord(reader));
+      batches.push({ path, at, bytes, sequence: header.sequence, records });
+      at += bytes;
+    }
+  }
+  return batches;
+}
+
+const entriesIn = (records: readonly LogRecord[]): Entry[] =>
+  records.flatMap(record => (record.kind === 'entries' ? record.entries : []));
+const pathsOf = (batches: readonly Batch[]) => [...new Set(batches.map(({ path }) => path))];
+
+test.each([1, 2, 3, 4, 5, 6])(
+  'a log keeps exactly the segments that it needs, seed %i',
+  async seed => {
+    const dice = new Dice(seed);
+    const disk = new MemoryDisk();
+    const options = {
+      segmentBytes: 4096,
+      alignBytes: 512,
+      trailingEntries: seed % 3,
+      batchBytesTarget: 1500,
+    };
+    const warnings: string[] = [];
+    const open = () =>
+      openLogStore({ disk, identity: IDENTITY, options, log: text => warnings.push(text) });
+    const model = new LogModel();
+    let store = await open();
+    const first = { hardState: hardState(1, 2), entries: entries(1, 2 * (seed % 2), 1) };
+    await store.bootstrap({ ...FIRST_STATE, ...first });
+    model.append(first);
+    /** For each segment, the highest index that was written to it since the log was last replaced. */
+    const reach = new Map<string, number>();
+    for (let step = 0, term = 1, sequence = 0, keepFrom = 0; step < 50; step++) {
+      const base = model.state.snapshot.last.index;
+      const live = model.state.entries.filter(({ index }) => index > base);
+      const last = base + live.length;
+      const kind = dice.pick([
+        'append',
+        'append',
+        'append',
+        'compact',
+        'compact',
+        'install',
+        'release',
+        'restart',
+      ]);
+      keepFrom = 0;
+      if (kind === 'append') {
+        const from = dice.chance(0.3) ? dice.between(base, last) + 1 : last + 1;
+        if (from <= last) term += 1;
+        const sizes = Array.from({ length: dice.between(0, 4) }, () =>
+          dice.pick<number>([0, 700, 700, 5000]),
+        );
+        const parts = {
+          hardState: hardState(term),
+          entries: sizes.map((size, i) => entry(from + i, term, size)),
+        };
+        const written = append(store, parts);
+        assert.ok(store.queuedBytes > sizes.reduce((a, b) => a + b, 0));
+        await written;
+        model.append(parts);
+      } else if (kind === 'compact' && live.length > 0) {
+        const { index, term } = dice.pick(live);
+        const from = dice.pick([undefined, index, index + 1, index + 5]);
+        await store.compact(snapshotAt(index, term), from);
+        model.compact(snapshotAt(index, term));
+        keepFrom = Math.min(index + 1, Math.max(from ?? 0, index + 1 - options.trailingEntries));
+      } else if (kind === 'install') {
+        const kept = dice.pick(live);
+        const snapshot =
+          kept && dice.chance(0.5)
+            ? snapshotAt(kept.index, kept.term)
+            : snapshotAt(dice.between(base, last + 1), ++term);
+        await append(store, { snapshot });
+        model.append({ snapshot });
+      } else if (kind === 'release') {
+        await store.releaseCompacted();
+        keepFrom = base + 1;
+      } else {
+        if (dice.chance(0.5)) await store.close();
+        disk.crash();
+        store = await open();
+        assert.deepEqual([image(store.recovered), warnings], [image(model.state), []]);
+      }
+
+      const batches = batchesOn(disk, 512);
+      const known = [...reach.keys()];
+      for (const batch of batches.filter(one => one.sequence > sequence)) {
+        assert.equal(batch.sequence, ++sequence);
+        const { path, at, bytes, records } = batch;
+        if (records.some(one => one.kind === 'install' && !one.keepSuffix))
+          for (const earlier of reach.keys()) reach.set(earlier, 0);
+        const written = entriesIn(records);
+        reach.set(path, Math.max(reach.get(path) ?? 0, ...written.map(({ index }) => index)));
+        const load = written.reduce((sum, { data }) => sum + data.length, 0);
+        assert.ok(written.length <= 1 || load <= options.batchBytesTarget);
+        assert.equal(records[0]?.kind === 'checkpoint', at === 512);
+        assert.ok(
+          at + bytes <= options.segmentBytes || at === 1024,
+          'only a first batch extends a segment',
+        );
+        const before = batches[batches.indexOf(batch) - 2];
+        const isRolled =
+          at === 1024 &&
+          before !== undefined &&
+          known.includes(before.path) &&
+          known.at(-1) !== path;
+        if (isRolled && kind === 'append')
+          assert.ok(before.at + before.bytes + bytes > options.segmentBytes);
+      }
+      for (const [path, index] of [...reach].slice(0, -1)) {
+        if (index >= keepFrom) break;
+        reach.delete(path);
+      }
+      assert.deepEqual(pathsOf(batches), [...reach.keys()]);
+      const used = batches.reduce((sum, { bytes }) => sum + bytes, 512 * reach.size);
+      assert.deepEqual([store.logBytes, store.queuedBytes, store.failure], [used, 0, null]);
+    }
+    await store.close();
+    const batches = batchesOn(disk, 512);
+    const ends = new Map(batches.map(({ path, at, bytes }) => [path, at + bytes]));
+    assert.deepEqual(
+      disk.files().filter(path => path.startsWith('log/')),
+      [...ends.keys()],
+    );
+    assert.equal(disk.peek(batches.at(-1)!.path)!.length, ends.get(batches.at(-1)!.path));
+    assert.deepEqual(batches.at(-1)!.records, [{ kind: 'closed' }]);
+  },
+);
+
+test.each([
+  [3000, [1, 4, 6]],
+  [200_000, [1, 4, 6]],
+])(
+  'with batches of %i bytes, segments grow to %j MiB, and are filled in step with the log',
+  async (size, sizes) => {
+    const disk = new MemoryDisk();
+    const allocated = new Map<string, number[]>();
+    const open = disk.open.bind(disk);
+    disk.open = async (path, create) => {
+      const file = await open(path, create);
+      file.allocate = async (bytes, isLarge) => {
+        allocated.set(path, [...(allocated.get(path) ?? []), bytes]);
+        if (allocated.size !== 2) assert.equal(isLarge, allocated.size > 2);
+      };
+      return file;
+    };
+    const store = await openLogStore({
+      disk,
+      identity: IDENTITY,
+      options: { segmentBytes: 6 * KIB * KIB },
+    });
+    await store.bootstrap(FIRST_STATE);
+    const data = new Uint8Array(size);
+    for (let index = 1; store.logBytes < (size > 64 * KIB ? 2500 : 1000) * KIB; index++) {
+      await append(store, { entries: [{ ...entry(index, 1, 0), data }] });
+      for (let i = 0; i < 20; i++) await null;
+      if (size > 64 * KIB) continue;
+      const share = Math.min(1, 2 * (store.logBytes / KIB / KIB - 1 / 4));
+      const due = share < 0 ? undefined : Math.max(1, Math.ceil(16 * share)) * 256 * KIB;
+      assert.equal([...allocated.values()][1]?.at(-1), due);
+    }
+    const ends = [...allocated.values()].map(steps => steps.at(-1)! / KIB / KIB);
+    assert.deepEqual(ends, sizes.slice(0, size > 64 * KIB ? 3 : 2));
+    for (const steps of allocated.values()) assert.equal(new Set(steps).size, steps.length);
+  },
+);
+
+test.each([512, 4096])(
+  'damage to one batch is named, and a scan loses only that batch (alignment %i)',
+  async align => {
+    const original = new MemoryDisk({ name: 'data' });
+    const options = { alignBytes: align, segmentBytes: 8 * align };
+    for (const from of [1, 3, 5]) {
+      const store = await openLogStore({ disk: original, identity: IDENTITY, options });
+      if (from === 1) await store.bootstrap(FIRST_STATE);
+      await append(store, { hardState: hardState(2), entries: [entry(from, 2, align)] });
+      await append(store, { entries: [entry(from + 1, 2, align)] });
+      if (from < 5) await store.close();
+    }
+    const batches = batchesOn(original, align);
+    const values = {
+      batch: [...batches.keys()],
+      harm: ['flipped', 'header flipped', 'end zeroed', 'zeroed', 'cut'],
+    } as const;
+    await forEachCombination(values, async ({ batch: number, harm }) => {
+      const batch = batches[number]!;
+      const { path, at, bytes, sequence } = batch;
+      const disk = original.clone();
+      disk.killProcess();
+      const flip = (offset: number) =>
+        disk.poke(path, offset, Uint8Array.of(disk.peek(path)![offset]! ^ 1));
+      if (harm === 'flipped') flip(at + 40);
+      else if (harm === 'header flipped') flip(at + 12);
+      else if (harm === 'end zeroed') disk.poke(path, at + bytes - 1, new Uint8Array(1));
+      else if (harm === 'zeroed') disk.poke(path, at, new Uint8Array(bytes));
+      else await (await disk.open(path, 'never')).truncate(at + bytes - 1);
+      const isLost = (one: Batch) =>
+        one === batch || (harm === 'cut' && one.path === path && one.at > at);
+      const lost = batches.filter(isLost);
+      const isTail = lost.includes(batches.at(-1)!);
+      const isTorn = isTail && !harm.includes('flipped');
+
+      const { log, damage, recovered, close } = await inspectDirectory(disk);
+      await close();
+      const gap = isTail && harm === 'zeroed' ? [] : [{ kind: 'gap' }];
+      const expected = batches.flatMap((one): readonly { kind: string }[] =>
+        one === batch ? gap : isLost(one) ? [] : one.records,
+      );
+      const outline = (records: readonly { kind: string }[]) =>
+        records.map(({ kind }) => kind).join();
+      assert.equal(outline(log.records), outline(expected));
+      if (!isTorn) {
+        assert.ok(
+          damage[0]!.startsWith(`data/${path} is damaged at offset ${at}: batch ${sequence} `),
+          damage[0],
+        );
+        const next = batches[number + 1];
+        if (harm === 'zeroed' && next?.path === path && path === batches.at(-1)!.path)
+          assert.ok(damage[0]!.endsWith(`batch ${next.sequence} at offset ${next.at} is intact`));
+        return assert.deepEqual([damage.length, recovered], [1, null]);
+      }
+      const warnings: string[] = [];
+      const store = await openLogStore({
+        disk,
+        identity: IDENTITY,
+        options,
+        log: text => warnings.push(text),
+      });
+      const left = entriesIn(batches.filter(one => !isLost(one)).flatMap(one => one.records));
+      assert.deepEqual([damage, store.recovered!.entries.length], [[], left.length]);
+      const said = `data/${path}: batch ${sequence} at offset ${at} was cut short`;
+      assert.equal(warnings[0]?.slice(0, said.length), harm === 'zeroed' ? undefined : said);
+      await store.close();
+      assert.equal(
+        (await inspectDirectory(disk)).log.records.filter(({ kind }) => kind === 'gap').length,
+        0,
+      );
+    });
+  },
+);
+
+test.each<[keyof LogStoreOptions, number[], number[]]>([
+  ['alignBytes', [512, 1536, 65_536], [-512, 0, 1, 511, 513, 66_048]],
+  ['segmentBytes', [16_384, 16_385], [16_383, 20_000.5]],
+  ['trailingEntries', [0, 1], [-1, 0.5]],
+  ['batchBytesTarget', [1, 2], [0, 1.5]],
+])('a log works with the %s %j, and refuses %j', async (name, valid, invalid) => {
+  const open = (disk: MemoryDisk, value: number) =>
+    openLogStore({ disk, identity: IDENTITY, options: { segmentBytes: 256 * KIB, [name]: value } });
+  for (const value of invalid)
+    await assert.rejects(open(new MemoryDisk(), value), new RegExp(`RangeError: ${name}`));
+  for (const value of valid) {
+    const disk = new MemoryDisk();
+    const store = await open(disk, value);
+    await store.bootstrap(FIRST_STATE);
+    await append(store, { entries: entries(1, 2, 1) });
+    await store.close();
+    assert.equal((await open(disk, value)).recovered!.entries.length, 2);
+  }
+});

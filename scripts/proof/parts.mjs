@@ -134,6 +134,10 @@ export function proofParts(isNight) {
         10 + 4 * minutes,
         ...unexplored.map(what => sim(`${what} --minutes ${minutes}`)),
       ),
+      'kept-seeds': step(
+        20,
+        vitest(...['kept-seeds', 'plans'].map(name => `test/verify/sim/${name}.long.test.ts`)),
+      ),
       fuzz: step(10 + fuzzRounds / 5, [
         ...vitest('test/verify/fuzz'),
         { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },

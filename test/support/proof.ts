@@ -15,6 +15,11 @@ export function sampledInCi<T>(
   return IS_PROOF ? variants : variants.filter(isInCi);
 }
 
+/** For the releases of a series: all in the proof, and the oldest and the newest otherwise. */
+export function endsInCi<T>(series: readonly T[]): readonly T[] {
+  return sampledInCi(series, (_, i) => i === 0 || i === series.length - 1);
+}
+
 /** The range of seeds that KONTIKI_SEED names, or else that of this kind of run. */
 export function seedRange(ranges: { readonly ci: string; readonly proof: string }): string {
   return process.env['KONTIKI_SEED'] ?? (IS_PROOF ? ranges.proof : ranges.ci);

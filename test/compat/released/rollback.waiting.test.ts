@@ -6,6 +6,7 @@ import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 import { LAST_RELEASE } from '../../support/released.ts';
 import {
   Counter,
@@ -126,10 +127,12 @@ describe('from the last release', { timeout: 600_000 }, () => {
     await service.updateRollBackAndFinish();
   });
 
-  test('instances with a store keep their state', async () => {
-    await using service = await Service.of(3, await instanceStarter(3, 'shared'));
-    await service.updateRollBackAndFinish();
-  });
+  // In CI, the test before has the instances, and the next one the store.
+  if (IS_PROOF)
+    test('instances with a store keep their state', async () => {
+      await using service = await Service.of(3, await instanceStarter(3, 'shared'));
+      await service.updateRollBackAndFinish();
+    });
 
   test('replicas that share only a store keep serving', async () => {
     await using service = await Service.of(2, await instanceStarter(2, 'isolated'));

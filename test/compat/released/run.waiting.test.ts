@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { Launchers, type Member, type Start } from '../../library/run/launchers.ts';
+import { sampledInCi } from '../../support/proof.ts';
 import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 
 /** With it, the launchers begin to encrypt their requests once the upgrade is finished. */
@@ -17,7 +18,7 @@ const LAYOUTS = [
   { layout: 'beside the file', isBeside: true },
 ];
 
-test.runIf(hasHistory()).each(LAYOUTS)(
+test.runIf(hasHistory()).each(sampledInCi(LAYOUTS, ({ isBeside }) => !isBeside))(
   'kontiki run loses no write, with the node $layout',
   { timeout: 300_000 },
   async ({ isBeside }) => {

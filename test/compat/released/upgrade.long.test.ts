@@ -1,4 +1,5 @@
 // A cluster of a released build becomes one of today's under load, as docs/operate/upgrade.md says.
+// CI has the last release and the refusal of an earlier one. The proof also begins with the first releases.
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -9,6 +10,7 @@ import type { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { removeDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import type { ProcessCluster } from '../../support/processes.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 import { hasHistory, LAST_RELEASE } from '../../support/released.ts';
 import { change, MEMBERS, underLoad } from './under-load.ts';
 
@@ -69,25 +71,26 @@ test.skipIf(!hasHistory())(
   300_000,
 );
 
-test.skipIf(!hasHistory())(
-  'members of the last release that have never finished an upgrade are raised to its format, and keep their ids',
-  () =>
-    underLoad('9cc92a9', async ({ before, now, client, released }) => {
-      const ids = await idsOf(before);
-      const last = await released(LAST_RELEASE);
-      for (const member of MEMBERS) await change(before, last, member);
-      expect(await client.upgrade()).toMatchObject({ formats: 3 });
-      for (const member of MEMBERS) await change(last, now, member);
-      await expect.poll(async () => (await client.upgrade()).formats).toBe(FORMATS_MIN);
-      expect(await idsOf(now)).toEqual(ids);
-      await now.member(0).terminate();
-      await refusesTheData(before, 0, 'STORAGE_VERSION');
-      await now.restart(0);
-      for (const member of MEMBERS) await change(now, last, member);
-      expect(await idsOf(last)).toEqual(ids);
-    }),
-  300_000,
-);
+if (IS_PROOF)
+  test.skipIf(!hasHistory())(
+    'members of the last release that have never finished an upgrade are raised to its format, and keep their ids',
+    () =>
+      underLoad('9cc92a9', async ({ before, now, client, released }) => {
+        const ids = await idsOf(before);
+        const last = await released(LAST_RELEASE);
+        for (const member of MEMBERS) await change(before, last, member);
+        expect(await client.upgrade()).toMatchObject({ formats: 3 });
+        for (const member of MEMBERS) await change(last, now, member);
+        await expect.poll(async () => (await client.upgrade()).formats).toBe(FORMATS_MIN);
+        expect(await idsOf(now)).toEqual(ids);
+        await now.member(0).terminate();
+        await refusesTheData(before, 0, 'STORAGE_VERSION');
+        await now.restart(0);
+        for (const member of MEMBERS) await change(now, last, member);
+        expect(await idsOf(last)).toEqual(ids);
+      }),
+    300_000,
+  );
 
 test.skipIf(!hasHistory())(
   'a member that is updated beside those of 0.10 names the step, and can go back',
@@ -105,22 +108,23 @@ test.skipIf(!hasHistory())(
   300_000,
 );
 
-test.skipIf(!hasHistory())(
-  'members of 18599c6 stop together and go on with their ids, also one that loses its disk then',
-  () =>
-    underLoad('18599c6', async ({ before, now, client, workload }) => {
-      await until('there is much to lose', () => workload.counts().acknowledged > 100);
-      const ids = await idsOf(before);
-      await Promise.all(MEMBERS.map(member => before.member(member).terminate()));
-      for (const member of MEMBERS) now.spawn(member);
-      await now.ready();
-      await finish(client);
-      const wiped = await now.follower();
-      expect(await now.member(wiped).terminate()).toBe(0);
-      await refusesTheData(before, wiped, 'has data format');
-      removeDirectory(now.member(wiped).dataDir);
-      await now.restart(wiped);
-      expect(await idsOf(now)).toEqual(ids);
-    }),
-  300_000,
-);
+if (IS_PROOF)
+  test.skipIf(!hasHistory())(
+    'members of 18599c6 stop together and go on with their ids, also one that loses its disk then',
+    () =>
+      underLoad('18599c6', async ({ before, now, client, workload }) => {
+        await until('there is much to lose', () => workload.counts().acknowledged > 100);
+        const ids = await idsOf(before);
+        await Promise.all(MEMBERS.map(member => before.member(member).terminate()));
+        for (const member of MEMBERS) now.spawn(member);
+        await now.ready();
+        await finish(client);
+        const wiped = await now.follower();
+        expect(await now.member(wiped).terminate()).toBe(0);
+        await refusesTheData(before, wiped, 'has data format');
+        removeDirectory(now.member(wiped).dataDir);
+        await now.restart(wiped);
+        expect(await idsOf(now)).toEqual(ids);
+      }),
+    300_000,
+  );

@@ -12,6 +12,7 @@ import {
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Launchers, type Member } from '../../library/run/launchers.ts';
+import { sampledInCi } from '../../support/proof.ts';
 import { unpack } from '../../support/stored/archive.ts';
 import { PEER_PORTS, RUN_CONTENTS } from '../../support/stored/run-data.ts';
 import { RELEASES_WITH_RUN, Sample, sampleFile } from '../../support/stored/samples.ts';
@@ -39,19 +40,24 @@ describe.each(RELEASES_WITH_RUN)('data that %s has stored', release => {
     expect(await second.call('add', 'a')).toBe(2);
   });
 
-  test.each([
+  const starts = [
     ['its file and record', []],
     ['its data directory', ['data.db']],
-  ])('a cluster of one starts from %s', async (_, lost: readonly string[]) => {
-    await using cluster = await Launchers.create(1);
-    const member = cluster.members[0]!;
-    unpack(sampleFile(release, 'run-one'), member.folder);
-    for (const name of lost) rmSync(join(member.folder, name));
-    await cluster.startAll();
-    await expectContents(member);
-    expect(await member.call('add', 'a')).toBe(1);
-    expectNothingSetAside(member);
-  });
+  ] as const;
+  // In CI, run-1 below has both.
+  test.each(sampledInCi(starts, (_, i) => i === 0))(
+    'a cluster of one starts from %s',
+    async (_, lost) => {
+      await using cluster = await Launchers.create(1);
+      const member = cluster.members[0]!;
+      unpack(sampleFile(release, 'run-one'), member.folder);
+      for (const name of lost) rmSync(join(member.folder, name));
+      await cluster.startAll();
+      await expectContents(member);
+      expect(await member.call('add', 'a')).toBe(1);
+      expectNothingSetAside(member);
+    },
+  );
 
   test.each([
     ['stays at its earlier path', false],

@@ -2,10 +2,11 @@
 
 import { describe, test } from 'vitest';
 import { ProcessCluster } from '../../support/processes.ts';
-import { sampledInCi } from '../../support/proof.ts';
+import { endsInCi, sampledInCi } from '../../support/proof.ts';
 import { compareMember, expectedOf, RELEASES, Sample } from '../../support/stored/samples.ts';
 
-describe.each(RELEASES)('data that the members of %s have stored', release => {
+// In CI, opens.long.test.ts opens one stopped member of each release.
+describe.each(endsInCi(RELEASES))('data that the members of %s have stored', release => {
   const { server } = expectedOf(release);
 
   const samples = [
@@ -13,7 +14,6 @@ describe.each(RELEASES)('data that the members of %s have stored', release => {
     ['when they were killed, with more in their logs than in their databases', 'server-killed'],
   ] as const;
 
-  // In CI, opens.long.test.ts opens one stopped member of each earlier release.
   test.each(sampledInCi(samples, ([, name]) => name !== 'server' || release === RELEASES.at(-1)))(
     'opens whole %s',
     async (_, name) => {

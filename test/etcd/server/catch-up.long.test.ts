@@ -4,6 +4,7 @@ import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { ask, b64, type Door, must } from '../../support/json-calls.ts';
 import { ProcessCluster } from '../../support/processes.ts';
+import { endsInCi } from '../../support/proof.ts';
 import { RELEASES, Sample } from '../../support/stored/samples.ts';
 
 const UNAVAILABLE = 14;
@@ -57,7 +58,7 @@ test('without a quorum an emptied member serves nothing, and one with its data s
   expect((await cluster.status(2, 10_000)).header?.revision).toBe(3);
 }, 120_000);
 
-test.each(RELEASES)(
+test.each(endsInCi(RELEASES))(
   'a directory of %s counts as caught up',
   async release => {
     using sample = new Sample(release, 'server-killed');

@@ -29,6 +29,8 @@ const NAMES = { file: ['a', 'b', 'c', 'd'], folder: ['a', 'b', 'renamed', 'uploa
 /** A write reaches the backup within about three seconds. */
 const BACKUP_MS = 4000;
 const CALL_MS = 3000;
+/** The pause of a client after an answer. */
+const THINK_MS = IS_PROOF ? 15 : 40;
 const GOOD: Start = { flags: ['--release', 'good'] };
 
 const restart = async (member: Member, signal: NodeJS.Signals, start?: Start) => {
@@ -143,7 +145,7 @@ async function verdictAfter(faults: readonly string[], start: Start, kind: keyof
         dice.pick(cluster.members),
         dice.chance(0.5) ? { kind: 'add', by: 1, name } : { kind: 'get', name },
       );
-      await pause(outcome === 'ok' ? 15 : 100);
+      await pause(outcome === 'ok' ? THINK_MS : 100);
     }
   });
   for (const name of faults) {

@@ -1,7 +1,9 @@
-// The first seeds of each plan, at their full length. The nightly run has hundreds of each (scripts/proof/parts.mjs).
+// The first seeds of each plan, at their full length. CI has a quarter, and at least one.
+// The nightly run has hundreds of each (scripts/proof/parts.mjs).
 
 import { expect, test } from 'vitest';
 import { NAMED_PLANS, type Stack, sweep, workloadFor } from '../../../src/verify/sim/simulator.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 
 /** The plan `any` leaves all settings to the seed. */
 const RUNS: [seeds: number, plan: string, stack: Stack][] = [
@@ -26,9 +28,10 @@ const RUNS: [seeds: number, plan: string, stack: Stack][] = [
 ];
 
 test.each(RUNS)(
-  'seeds 1 to %d of the plan %s break no property on the stack %s',
+  'up to %d seeds of the plan %s break no property on the stack %s',
   { timeout: 300_000 },
-  async (last, name, stack) => {
+  async (seeds, name, stack) => {
+    const last = IS_PROOF ? seeds : Math.ceil(seeds / 4);
     const plan = name === 'any' ? undefined : NAMED_PLANS[name]!(stack);
     const summary = await sweep({
       first: 1,

@@ -1,5 +1,5 @@
-// Regression seeds, each with its reason and the edit that takes the fix back. CI requires each seed to pass. With that
-// edit, it or one of the next 100 must fail, which the proof checks.
+// Regression seeds, each with its reason and the edit that takes the fix back. Each seed must pass, and CI runs those
+// that have the edit. With that edit, it or one of the next 100 must fail, which the proof checks.
 // The plan is spelled out, because what a seed draws changes with the simulator.
 // A bug that is rarer than that gets a directed test (DIRECTED_REGRESSIONS in ../mutants/directed-mutants.ts).
 

@@ -29,6 +29,8 @@ const TITLES = 'SELECT title FROM posts ORDER BY id';
 const WAIT_MS = 60_000;
 /** The steps of the web guide are the same for each ORM. */
 const IN_WEB_GUIDE = sampledInCi(WEB_ORMS, (_, i) => i === 0);
+/** One ORM for each driver: libSQL's client, Prisma's adapter, and sqlite3. The failures below run with all six. */
+const ON_THREE = sampledInCi(ORMS, ({ name }) => ['Drizzle', 'Prisma', 'Knex'].includes(name));
 
 interface Seen {
   readonly acknowledged: string[];
@@ -54,7 +56,7 @@ describe('the guide to ORMs', { timeout: 300_000 }, () => {
   beforeAll(() => installIn((folder = temporaryDirectory()), PACKAGES), 600_000);
   afterAll(() => removeDirectory(folder), WAIT_MS);
 
-  test.each(ORMS)(
+  test.each(ON_THREE)(
     '$name migrates and serves on three replicas, and survives its leader and a rollback',
     async orm => {
       const project = new Project(folder, orm.name);

@@ -119,7 +119,8 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     const { member } = cluster;
     const copy = join(cluster.folder, 'copy');
     const replace = (path: string, by: string) => {
-      fs.rmSync(path, { recursive: true });
+      // The launcher may create a file meanwhile.
+      fs.rmSync(path, { recursive: true, maxRetries: 10, retryDelay: 1 });
       fs.renameSync(by, path);
     };
     await cluster.startAll();

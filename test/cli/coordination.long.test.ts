@@ -46,7 +46,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await Promise.all(started.map(program => program.end()));
+  await Promise.all(started.map(program => program.kill()));
   rmSync(dir, { recursive: true, force: true });
 });
 
@@ -107,11 +107,11 @@ describe('kontiki lock', () => {
     await until('both are in the line', async () => {
       return (await printed('get', '--prefix', 'gate/', '--keys-only')).split('\n').length === 3;
     });
-    holder.signal('SIGINT');
+    holder.child.kill('SIGINT');
     expect((await holder.finished()).code).toBe(130);
     const [other] = await next.said(/gate\/[0-9a-f]+/);
     expect(other).not.toBe(key);
-    next.signal('SIGTERM');
+    next.child.kill('SIGTERM');
     await next.finished();
     expect(await printed('get', '--prefix', 'gate/')).toBe('');
   });
@@ -132,7 +132,7 @@ describe('kontiki lock', () => {
       const [, key, pid] = await holder.said(/(script\/[0-9a-f]+) (\d+)/);
       expect(await printed('get', key!)).toContain(key);
       if (ending === 'taken away') await printed('del', key!);
-      else holder.signal(ending === 'stopped' ? 'SIGTERM' : 'SIGKILL');
+      else holder.child.kill(ending === 'stopped' ? 'SIGTERM' : 'SIGKILL');
       await until(`what the script has started ends when its lock is ${ending}`, () => {
         return !isRunning(Number(pid));
       });
@@ -155,8 +155,8 @@ test('kontiki elect: one is elected, an onlooker is told, and the next one goes 
   await until('both stand', async () => {
     return (await printed('get', '--prefix', 'boss/', '--keys-only')).split('\n').length === 3;
   });
-  expect(two.stdout).toBe('');
-  one.signal('SIGINT');
+  expect(two.output).toBe('');
+  one.child.kill('SIGINT');
   expect((await one.finished()).code).toBe(130);
   const { code, stdout } = await two.finished();
   expect([code, stdout.split('\n')[1]]).toEqual([3, 'works']);

@@ -15,7 +15,7 @@ async function startDemo(...flags: string[]): Promise<Program> {
   const args = ['demo', '--base-port', String(await freeBasePort(6)), ...flags];
   const demo = new Program(args, { NODE_OPTIONS, TMPDIR });
   onTestFinished(async () => {
-    await demo.end();
+    await demo.kill();
     removeDirectory(TMPDIR);
   });
   return demo;
@@ -23,19 +23,19 @@ async function startDemo(...flags: string[]): Promise<Program> {
 
 test('the key k kills the leader, and prints how long writes paused', async () => {
   const demo = await startDemo();
-  demo.press('k');
+  demo.type('k');
   await demo.said(/writes paused for \d+ ms/);
-  expect(demo.stdout).toMatch(/killed \w \(leader.* is leader of term .*writes paused/s);
+  expect(demo.output).toMatch(/killed \w \(leader.* is leader of term .*writes paused/s);
 });
 
 test('the key f freezes the leader, which follows its successor afterwards', async () => {
   const demo = await startDemo();
   // On a busy machine, there may be no leader to freeze, or no election within the freeze.
-  const pressing = setInterval(() => demo.press('f'), 5000);
+  const pressing = setInterval(() => demo.type('f'), 5000);
   onTestFinished(() => clearInterval(pressing));
-  demo.press('f');
-  await until('the frozen leader follows', () => demo.stdout.includes('is a follower'), 50_000);
-  expect(demo.stdout).toMatch(/froze (\w) \(leader.* is leader of term .*\1 has learned/s);
+  demo.type('f');
+  await until('the frozen leader follows', () => demo.output.includes('is a follower'), 50_000);
+  expect(demo.output).toMatch(/froze (\w) \(leader.* is leader of term .*\1 has learned/s);
 });
 
 test('the key f promises no election if a partition leaves no majority, and l names the frozen node', async () => {
@@ -45,15 +45,15 @@ test('the key f promises no election if a partition leaves no majority, and l na
     until(
       `the demo says "${text}"`,
       async () => {
-        if (demo.stdout.includes(text)) return true;
-        const from = demo.stdout.length;
-        demo.press(key);
+        if (demo.output.includes(text)) return true;
+        const from = demo.output.length;
+        demo.type(key);
         await until(
           'the key is answered',
-          () => demo.stdout.includes(`] ${key[0]}  `, from),
+          () => demo.output.includes(`] ${key[0]}  `, from),
           50_000,
         );
-        return demo.stdout.includes(text);
+        return demo.output.includes(text);
       },
       50_000,
     );
@@ -61,14 +61,14 @@ test('the key f promises no election if a partition leaves no majority, and l na
   await demo.said(/"put demo\/side majority"/);
   await pressUntil('fl', 'f  froze');
   await demo.said(/the end of each log \(frozen: \w\)/);
-  expect(demo.stdout).toContain('no majority is left without it');
+  expect(demo.output).toContain('no majority is left without it');
 });
 
 test('a single node that runs again is not announced as a new leader', async () => {
   const demo = await startDemo('--nodes', '1');
-  demo.press('f');
+  demo.type('f');
   await demo.said(/a runs again/);
   // The demo looks for a new leader every 20 ms.
   await setTimeout(200);
-  expect(demo.stdout).not.toContain('is leader of term');
+  expect(demo.output).not.toContain('is leader of term');
 });

@@ -1,9 +1,9 @@
 // The demo's keys `p` and `l`, as docs/guide/learn.md describes them.
 
 import { expect, onTestFinished, test } from 'vitest';
-import type { RunningProgram } from '../compat/programs/sandbox.ts';
 import { hasTerminal, inTerminal, pressAtLeader, pressCtrlC } from '../compat/programs/terminal.ts';
 import { until } from '../support/process-wait.ts';
+import type { RunningProgram } from '../support/running-program.ts';
 import { freeBasePort, runHere, succeeds } from './program.ts';
 
 const WAIT_MS = 60_000;

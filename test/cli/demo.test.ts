@@ -16,10 +16,10 @@ beforeAll(async () => {
   await demo.said(/Stop {3}with SIGTERM/);
 });
 
-afterAll(() => demo.end());
+afterAll(() => demo.kill());
 
 test('a demo shows its nodes, its leader and what to do next', () => {
-  const { stdout } = demo;
+  const stdout = demo.output;
   expect(stdout).toMatch(
     /^kontiki \d+\.\d+\.\d+ demo · 3 nodes in this process .*\ndata on disk in /,
   );
@@ -41,11 +41,11 @@ test('kontiki watch prints changes as they are made, or runs a command for each'
   await succeeds(runHere(['del', 'watched/a', ...endpoint]));
   await printing.said(/DELETE\nwatched\/a\n/);
   await running.said(/"PUT" "watched\/a" "1"\n"DELETE" "watched\/a" ""\n/);
-  await Promise.all([printing.end(), running.end()]);
+  await Promise.all([printing.kill(), running.kill()]);
 });
 
 test('a demo serves the playground beside the cluster', async () => {
-  const [, url] = /Learn {2}(http:\S+)/.exec(demo.stdout)!;
+  const [, url] = /Learn {2}(http:\S+)/.exec(demo.output)!;
   expect(await (await fetch(url!)).text()).toContain('<title>Kontiki');
 });
 
@@ -65,9 +65,9 @@ test('a demo says which of its ports is taken', async () => {
 });
 
 test('SIGTERM ends a demo with exit code 0 and removes its data', async () => {
-  const [, dir] = /data on disk in (\S+),/.exec(demo.stdout)!;
+  const [, dir] = /data on disk in (\S+),/.exec(demo.output)!;
   expect(existsSync(dir!)).toBe(true);
-  demo.signal('SIGTERM');
+  demo.child.kill('SIGTERM');
   expect((await demo.finished()).code).toBe(0);
   expect(existsSync(dir!)).toBe(false);
 });

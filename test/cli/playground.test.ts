@@ -10,10 +10,10 @@ let url: URL;
 beforeAll(async () => {
   playground = new Program(['playground', '--no-open']);
   await playground.said(/Ctrl-C stops it/);
-  url = new URL(/http:\S+/.exec(playground.stdout)![0]);
+  url = new URL(/http:\S+/.exec(playground.output)![0]);
 });
 
-afterAll(() => playground.end());
+afterAll(() => playground.kill());
 
 /** Sends the path as it is; fetch() would tidy it up. */
 function get(path: string): Promise<number> {

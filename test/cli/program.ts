@@ -1,14 +1,14 @@
 // Runs the command line as a process. It is the built one, as users have it;
 // KONTIKI_TEST_FROM_SOURCE=1 runs the source instead.
 
-import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { runCli } from '../../src/cli/app.ts';
 import { freePorts } from '../support/process-ports.ts';
-import { until } from '../support/process-wait.ts';
+import { COMPILE_CACHE } from '../support/process-program.ts';
+import { RunningProgram } from '../support/running-program.ts';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
@@ -27,13 +27,7 @@ export interface Finished {
   readonly stderr: string;
 }
 
-export class Program {
-  stdout = '';
-  stderr = '';
-  readonly #child: ChildProcessByStdio<Writable, Readable, Readable>;
-  readonly #finished: Promise<Finished>;
-  #isRunning = true;
-
+export class Program extends RunningProgram {
   constructor(
     args: readonly string[],
     env: Record<string, string> = {},
@@ -41,67 +35,24 @@ export class Program {
   ) {
     // Settings of whoever runs the tests must not reach the program.
     const { PATH = '', TMPDIR = '/tmp', HOME = '/' } = process.env;
-    this.#child = spawn(process.execPath, [...command(), ...args], {
-      cwd: root,
-      detached,
-      env: { PATH, TMPDIR, HOME, ...env },
-      stdio: ['pipe', 'pipe', 'pipe'],
-    });
-    this.#child.stdout.on('data', (chunk: Buffer) => {
-      this.stdout += chunk;
-    });
-    this.#child.stderr.on('data', (chunk: Buffer) => {
-      this.stderr += chunk;
-    });
-    this.#child.stdin.on('error', () => {}); // it may end before it has read everything
-    this.#finished = new Promise(resolve => {
-      this.#child.once('close', code => {
-        this.#isRunning = false;
-        resolve({ code, stdout: this.stdout, stderr: this.stderr });
-      });
-    });
+    const variables = { PATH, TMPDIR, HOME, ...COMPILE_CACHE, ...env };
+    super(
+      spawn(process.execPath, [...command(), ...args], { cwd: root, detached, env: variables }),
+    );
   }
 
-  type(input: string | Uint8Array): void {
-    this.#child.stdin.end(input);
-  }
-
-  /** Unlike type(), leaves the input open. */
-  press(keys: string): void {
-    this.#child.stdin.write(keys);
-  }
-
-  /** Nobody reads any more what it says. */
-  closeOutput(): void {
-    this.#child.stdout.destroy();
-    this.#child.stderr.destroy();
-  }
-
-  finished(): Promise<Finished> {
-    return this.#finished;
-  }
-
-  signal(signal: 'SIGTERM' | 'SIGINT' | 'SIGKILL'): void {
-    this.#child.kill(signal);
+  async finished(): Promise<Finished> {
+    return { code: await this.exited, stdout: this.output, stderr: this.log };
   }
 
   /** Signals the program and its children, as a terminal or `timeout` does. Needs `detached`. */
   signalGroup(signal: 'SIGTERM' | 'SIGINT'): void {
-    process.kill(-this.#child.pid!, signal);
+    process.kill(-this.child.pid!, signal);
   }
 
   /** Waits until stdout or stderr matches, and gives the match. */
-  async said(what: RegExp): Promise<RegExpExecArray> {
-    const find = () => what.exec(this.stdout) ?? what.exec(this.stderr);
-    await until(`the program says ${what}`, () => find() !== null || !this.#isRunning);
-    const match = find();
-    if (match === null) throw new Error(`it has ended: ${this.stdout}${this.stderr}`);
-    return match;
-  }
-
-  async end(): Promise<void> {
-    if (this.#isRunning) this.#child.kill('SIGKILL');
-    await this.#finished;
+  said(what: RegExp): Promise<RegExpExecArray> {
+    return this.until(`it says ${what}`, () => what.exec(this.output) ?? what.exec(this.log));
   }
 }
 
@@ -144,7 +95,7 @@ export async function runProgram(
   options: RunOptions = {},
 ): Promise<Finished> {
   const program = new Program(args, options.env);
-  program.type(options.input ?? '');
+  program.child.stdin!.end(options.input ?? '');
   return program.finished();
 }
 

@@ -39,7 +39,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await Promise.all(started.map(program => program.end()));
+  await Promise.all(started.map(program => program.kill()));
   rmSync(dir, { recursive: true, force: true });
 });
 
@@ -56,19 +56,20 @@ test('a server whose log nobody reads any more serves on', async () => {
   const [client, peer] = await freePorts(2);
   const unread = serve('unread', client!, peer!);
   await unread.said(/ready to serve client requests/);
-  unread.closeOutput();
+  unread.child.stdout!.destroy();
+  unread.child.stderr!.destroy();
   const env = { ETCDCTL_ENDPOINTS: `127.0.0.1:${client}` };
   for (let i = 0; i < 3; i++) {
     await disturb(peer!);
     expect((await runProgram(['put', 'k', String(i)], { env })).code).toBe(0);
   }
-  unread.signal('SIGTERM');
-  await unread.end();
+  unread.child.kill('SIGTERM');
+  await unread.kill();
 });
 
 describe('a server', () => {
   test('logs one JSON object a line, with where it serves and what has no effect', () => {
-    const lines = server.stderr.trimEnd().split('\n');
+    const lines = server.log.trimEnd().split('\n');
     const records = lines.map(line => JSON.parse(line) as Record<string, unknown>);
     expect(records).toContainEqual(
       expect.objectContaining({
@@ -80,7 +81,7 @@ describe('a server', () => {
     expect(records.filter(({ level }) => level === 'warn').map(({ msg }) => msg)).toEqual([
       '--unsafe-no-fsync has no effect here: writes are always synced',
     ]);
-    expect(server.stdout).toBe('');
+    expect(server.output).toBe('');
   });
 
   test('stores what put writes and get reads', async () => {
@@ -182,13 +183,13 @@ test('SIGTERM ends a server in order, with exit code 0, and it comes back with i
   const first = serve('c', client!, peer!);
   await first.said(/ready to serve client requests/);
   await succeeds(runHere(['put', 'k', 'v'], { env }));
-  first.signal('SIGTERM');
+  first.child.kill('SIGTERM');
   expect((await first.finished()).code).toBe(0);
-  expect(first.stderr).toContain('"msg":"stopped"');
+  expect(first.log).toContain('"msg":"stopped"');
   const again = serve('c', client!, peer!);
   await again.said(/ready to serve client requests/);
   expect((await runHere(['get', 'k'], { env })).stdout).toBe('k\nv\n');
-  again.signal('SIGINT');
+  again.child.kill('SIGINT');
   expect((await again.finished()).code).toBe(0);
 });
 
@@ -206,7 +207,7 @@ test('a member alone of three waits: status and put say what is missing', async 
   const put = await runHere(['put', 'k', 'v', '--timeout', '500ms'], { env });
   expect(put.stderr).toContain('✗ No leader. This write was NOT applied.');
   expect(put.code).toBe(2);
-  alone.signal('SIGTERM');
+  alone.child.kill('SIGTERM');
   expect((await alone.finished()).code).toBe(0);
 });
 

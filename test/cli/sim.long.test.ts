@@ -47,10 +47,10 @@ test('a seed is opened in the playground by the command that its report names', 
   expect(stdout).toContain(`watch:  kontiki sim --seed 11 --plan '${SLOW}' --open`);
   const program = new Program(['sim', '--seed', '11', '--plan', SLOW, '--open']);
   await program.said(/Ctrl-C stops it/);
-  const [, run] = /#lesson=sim&run=([\w-]+)/.exec(program.stdout)!;
+  const [, run] = /#lesson=sim&run=([\w-]+)/.exec(program.output)!;
   const { seed } = JSON.parse(Buffer.from(run!, 'base64url').toString());
   expect(seed).toMatchObject({ seed: 11, plan: JSON.parse(SLOW) });
-  await program.end();
+  await program.kill();
 });
 
 test('a shrunk run is smaller, breaks the same and is replayed by the command that it names', async () => {
@@ -136,7 +136,7 @@ test.each(sampledInCi(['SIGINT', 'SIGTERM'] as const, signal => signal === 'SIGI
       expect(JSON.parse(stdout)).toMatchObject({ schema: 'kontiki.sim/1', ok: true, failures: [] });
       expect(code).toBe(130);
     } finally {
-      await program.end();
+      await program.kill();
     }
   },
   60_000,

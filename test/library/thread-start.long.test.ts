@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { BundledService, killed } from '../support/bundled-service.ts';
+import { BundledService } from '../support/bundled-service.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 
 const PROGRAM = `
@@ -32,13 +32,13 @@ async function outcomeOf(text: string): Promise<unknown> {
   const program = await BundledService.build(text);
   const directory = temporaryDirectory();
   const [port] = await freePorts(1);
-  const child = program.start([`127.0.0.1:${port}`], directory, console.error);
+  const running = program.start([`127.0.0.1:${port}`], directory, console.error);
   onTestFinished(async () => {
-    await killed(child);
+    await running.kill();
     removeDirectory(directory);
     program.remove();
   });
-  const [outcome] = await once(child, 'message');
+  const [outcome] = await once(running.child, 'message');
   return outcome;
 }
 

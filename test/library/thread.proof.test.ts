@@ -1,15 +1,15 @@
 // Three processes, of which the third has no thread for its node. Whoever leads has his event loop blocked for
 // several election timeouts.
 
-import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { BlockedNews, BlockedOrder } from '../support/blocked-node.ts';
-import { BundledService, killed } from '../support/bundled-service.ts';
+import { BundledService } from '../support/bundled-service.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
+import type { RunningProgram } from '../support/running-program.ts';
 
 /** Ten election timeouts, and as few as are sure to depose a leader. */
 const LONG_MS = 10_000;
@@ -17,7 +17,7 @@ const SHORT_MS = 3000;
 const directory = temporaryDirectory();
 const log: string[] = [];
 let program: BundledService;
-let processes: ChildProcess[] = [];
+let processes: RunningProgram[] = [];
 
 beforeAll(async () => {
   program = await BundledService.build(readFileSync('test/support/blocked-node.ts', 'utf8'));
@@ -27,17 +27,17 @@ beforeAll(async () => {
     const settings = { id, peers, dir: join(directory, `${id}`), hasThread: id !== 3 };
     return program.start([JSON.stringify(settings)], directory, text => log.push(text));
   });
-  await Promise.all(processes.map(child => once(child, 'message')));
+  await Promise.all(processes.map(({ child }) => once(child, 'message')));
 });
 
 afterAll(async () => {
-  await Promise.all(processes.map(killed));
+  await Promise.all(processes.map(one => one.kill()));
   removeDirectory(directory);
   program.remove();
 });
 
 function told(id: number, order: BlockedOrder): Promise<BlockedNews> {
-  const child = processes[id - 1]!;
+  const { child } = processes[id - 1]!;
   const news = new Promise<BlockedNews>(resolve => child.once('message', resolve as never));
   child.send(order);
   return news;
@@ -50,7 +50,8 @@ function led(by: number): Promise<BlockedNews> {
     const [{ leader, term }] = all as [BlockedNews, ...BlockedNews[]];
     const isSettled = all.every(one => one.leader === leader && one.term === term && leader !== 0);
     if (isSettled && leader === by) return all[by - 1]!;
-    if (isSettled) processes[leader - 1]!.send({ do: 'hand-over', to: by } satisfies BlockedOrder);
+    if (isSettled)
+      processes[leader - 1]!.child.send({ do: 'hand-over', to: by } satisfies BlockedOrder);
     return null;
   });
 }

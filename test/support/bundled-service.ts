@@ -1,9 +1,10 @@
 // Programs that embed a node, bundled from the source as a service would be, and started.
 
-import { type ChildProcess, fork } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
+import { RunningProgram } from './running-program.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 const sources = {
@@ -37,25 +38,17 @@ export class BundledService {
   }
 
   /** @param cwd where it keeps its data. */
-  start(args: string[], cwd: string, log: (text: string) => void): ChildProcess {
+  start(args: string[], cwd: string, log: (text: string) => void): RunningProgram {
     const child = fork(this.file, args, {
       cwd,
       execArgv: ['--import', join(root, 'test/support/blocking.mjs')],
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     });
     child.stderr!.on('data', text => log(String(text)));
-    return child;
+    return new RunningProgram(child);
   }
 
   remove(): void {
     rmSync(this.#directory, { recursive: true, force: true });
   }
-}
-
-/** As a power cut would; resolves once it is gone. */
-export async function killed(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const exited = new Promise(done => child.once('exit', done));
-  child.kill('SIGKILL');
-  await exited;
 }

@@ -1,14 +1,12 @@
 // One server process: started, killed, paused and restarted with the same flags, data and ports. Its
 // output goes to a file that outlives each run, so that a failed test can show all of it.
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { endWithThisProcess } from './process-children.ts';
+import { COMPILE_CACHE } from './process-program.ts';
 import { until, WaitError } from './process-wait.ts';
-
-/** The servers of all tests share their compiled code, which halves the processor time of a start. */
-const NODE_COMPILE_CACHE = join(import.meta.dirname, '../../.cache/compiled');
+import { RunningProgram } from './running-program.ts';
 
 const LOG_SHOWN_CHARS = 6000;
 const REASON_CHARS = 300;
@@ -40,9 +38,7 @@ export class MemberProcess {
   readonly dataDir: string;
   readonly logFile: string;
   readonly #launch: MemberLaunch;
-  #child: ChildProcess | null = null;
-  #exited: Promise<void> = Promise.resolve();
-  #exitStatus: unknown = null;
+  #program: RunningProgram | undefined;
   #paused = false;
   #startedAtByte = 0;
 
@@ -58,64 +54,51 @@ export class MemberProcess {
   }
 
   get isRunning(): boolean {
-    return this.#child !== null;
+    return this.#program?.isRunning ?? false;
   }
 
   get isPaused(): boolean {
-    return this.#paused;
+    return this.#paused && this.isRunning;
   }
 
   /** Throws if it does not run. */
   get pid(): number {
-    const pid = this.#child?.pid;
-    if (pid === undefined) throw new Error(`${this.name} does not run`);
-    return pid;
+    if (!this.isRunning) throw new Error(`${this.name} does not run`);
+    return this.#program!.child.pid!;
   }
 
   /** Starts the program; it need not be ready yet. `more` flags are for this run only. */
   spawn(more: readonly string[] = [], nodeFlags: readonly string[] = []): void {
-    if (this.#child !== null) throw new Error(`${this.name} runs already`);
+    if (this.isRunning) throw new Error(`${this.name} runs already`);
     const [program, ...first] = this.#launch.command as [string, ...string[]];
     const node = program === process.execPath ? nodeFlags : [];
     const args = [...node, ...first, ...flagList(this.#launch), ...more];
     const log = openSync(this.logFile, 'a');
     this.#startedAtByte = statSync(this.logFile).size;
-    const environment = { ...cleanEnvironment(), NODE_COMPILE_CACHE, ...this.#launch.environment };
+    const environment = { ...cleanEnvironment(), ...COMPILE_CACHE, ...this.#launch.environment };
     const child = spawn(program, args, { stdio: ['ignore', log, log], env: environment });
     closeSync(log);
-    endWithThisProcess(child);
-    this.#child = child;
-    this.#exited = new Promise(resolve => {
-      const ended = (codeOrError: unknown, signal?: unknown) => {
-        this.#exitStatus = codeOrError ?? signal;
-        if (this.#child === child) this.#child = null;
-        this.#paused = false;
-        resolve();
-      };
-      child.once('exit', ended);
-      child.once('error', ended);
-    });
+    this.#program = new RunningProgram(child);
+    this.#paused = false;
   }
 
   /** SIGKILL: no chance to flush anything. Resolves when the process is gone. */
   async kill(): Promise<void> {
-    this.#child?.kill('SIGKILL');
-    await this.#exited;
+    await this.#program?.kill();
   }
 
   /** SIGTERM and the exit code; SIGKILL and a WaitError if it does not end in time. */
   async terminate(timeoutMs = EXIT_MS_MAX): Promise<number | null> {
-    const child = this.#child;
-    if (child === null) return null;
+    const program = this.#program;
+    if (!program?.isRunning) return null;
     if (this.#paused) this.resume();
-    child.kill('SIGTERM');
-    const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
-    await this.#exited;
+    const timer = setTimeout(() => program.kill(), timeoutMs);
+    await program.kill('SIGTERM');
     clearTimeout(timer);
-    if (child.signalCode === 'SIGKILL') {
+    if (program.signal === 'SIGKILL') {
       throw new WaitError(`${this.name} did not end within ${timeoutMs} ms of SIGTERM`);
     }
-    return child.exitCode;
+    return program.exited;
   }
 
   /** Freezes the process with all its connections open. */
@@ -152,11 +135,12 @@ export class MemberProcess {
   /** How the last run ended, with its last output, in one line: the summary of a test run keeps only that much. */
   ending(): string {
     const reason = this.output().slice(-REASON_CHARS).replace(/\s+/g, ' ');
-    return `${this.name} has ended with ${this.#exitStatus}: ${reason}`;
+    const status = this.#program?.log || (this.#program?.signal ?? this.#program?.child.exitCode);
+    return `${this.name} has ended with ${status}: ${reason}`;
   }
 
   #throwIfEnded(): boolean {
-    if (this.#child === null) throw new WaitError(this.ending());
+    if (!this.isRunning) throw new WaitError(this.ending());
     return false;
   }
 }

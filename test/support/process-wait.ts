@@ -21,9 +21,10 @@ function reasonOf(error: unknown): string {
  * with a WaitError after `timeoutMs`.
  */
 export async function until<T>(
-  what: string,
+  what: string | (() => string),
   condition: () => T | Promise<T>,
   timeoutMs = 15_000,
+  pollMs = POLL_MS,
 ): Promise<NonNullable<T>> {
   const endAt = performance.now() + timeoutMs;
   let problem: unknown = null;
@@ -37,9 +38,10 @@ export async function until<T>(
       problem = error;
     }
     if (performance.now() > endAt) {
-      throw new WaitError(`waited ${timeoutMs} ms in vain until ${what}${reasonOf(problem)}`);
+      const text = typeof what === 'string' ? what : what();
+      throw new WaitError(`waited ${timeoutMs} ms in vain until ${text}${reasonOf(problem)}`);
     }
-    await pause(POLL_MS);
+    await pause(pollMs);
   }
 }
 

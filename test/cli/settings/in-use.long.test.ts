@@ -25,7 +25,7 @@ beforeEach(async () => {
   ports = await freePorts(3);
 });
 afterEach(async () => {
-  for (const server of servers.splice(0)) await server.end();
+  for (const server of servers.splice(0)) await server.kill();
   removeDirectory(root);
 });
 
@@ -99,7 +99,7 @@ test('a socket file, two peer URLs and a log elsewhere are used, also after a ki
     const [answer] = await once(get({ socketPath, path: '/health', agent: false }), 'response');
     expect(answer.resume().statusCode).toBe(200);
     await once(connect(ports[2]!, '127.0.0.1').end().resume(), 'close');
-    await server.end();
+    await server.kill();
   }
   expect(readdirSync(walDir).filter(name => !name.endsWith('.owner'))).toHaveLength(1);
   expect(readdirSync(walDir, { recursive: true }).length).toBeGreaterThan(2);
@@ -128,6 +128,6 @@ test.runIf(canNotify)(
     const server = serve([], { ...variables('unit.vars'), NOTIFY_SOCKET: join(root, 'notify') });
     await server.said(READY);
     await vi.waitFor(() => expect(heard).toContain('READY=1'), 30_000);
-    expect(server.stderr.split('\n')[0]).toContain(/NotifyAccess=.*/.exec(documented('ini'))![0]);
+    expect(server.log.split('\n')[0]).toContain(/NotifyAccess=.*/.exec(documented('ini'))![0]);
   },
 );

@@ -5,11 +5,11 @@ import { spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { endWithThisProcess } from '../../support/process-children.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { hasProgram } from '../../support/requirements.ts';
-import { RunningProgram, Sandbox } from '../programs/sandbox.ts';
+import { RunningProgram } from '../../support/running-program.ts';
+import { Sandbox } from '../programs/sandbox.ts';
 import {
   allSamples,
   commandsIn,
@@ -64,7 +64,6 @@ function here(line: string): string {
 
 function start(line: string): RunningProgram {
   const child = spawn('sh', ['-c', `exec ${here(line)}`], { cwd: sandbox.folder, env });
-  endWithThisProcess(child);
   running.push(new RunningProgram(child));
   return running.at(-1)!;
 }

@@ -7,7 +7,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
-import type { RunningProgram } from '../programs/sandbox.ts';
+import type { RunningProgram } from '../../support/running-program.ts';
 import { hasTerminal, inTerminal, pressAtLeader, pressCtrlC } from '../programs/terminal.ts';
 import { commandsIn, type Sample, samplesOf, textOf } from './pages.ts';
 

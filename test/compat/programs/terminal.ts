@@ -1,9 +1,8 @@
 // Runs a command line on a pseudo-terminal, where the demo reads keys and the command line prints tables.
 
 import { type SpawnOptionsWithoutStdio, spawn } from 'node:child_process';
-import { endWithThisProcess } from '../../support/process-children.ts';
 import { findProgram, requirement } from '../../support/requirements.ts';
-import { RunningProgram } from './sandbox.ts';
+import { RunningProgram } from '../../support/running-program.ts';
 
 export function hasTerminal(): boolean {
   const isThere = process.platform === 'linux' && findProgram('script') !== undefined;
@@ -12,7 +11,6 @@ export function hasTerminal(): boolean {
 
 export function inTerminal(line: string, options: SpawnOptionsWithoutStdio = {}): RunningProgram {
   const child = spawn('script', ['--quiet', '--return', '--command', line, '/dev/null'], options);
-  endWithThisProcess(child);
   return new RunningProgram(child);
 }
 

@@ -1,13 +1,13 @@
 // The service of examples/README.md as it is printed there, in three processes with nothing else to run: one is killed in
 // the middle of its job, another one's event loop stands still for five seconds in the middle of one.
 
-import type { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { BundledService, killed } from '../../support/bundled-service.ts';
+import { BundledService } from '../../support/bundled-service.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
+import type { RunningProgram } from '../../support/running-program.ts';
 
 const SERVICE = /Save this as `service\.mjs`.*?```js\n(.*?)```/s;
 const BLOCK_MS = 5000;
@@ -17,7 +17,7 @@ let program: BundledService;
 
 class Service {
   readonly #id: string;
-  #child!: ChildProcess;
+  #running!: RunningProgram;
   /** It works at this job, as far as it has said. */
   job: string | undefined;
   /** What all have done, in the order of the log, since this process runs. */
@@ -29,19 +29,19 @@ class Service {
   }
 
   start(): void {
-    this.#child = program.start([this.#id], directory, text => log.push(text));
-    createInterface({ input: this.#child.stdout! }).on('line', line => {
+    this.#running = program.start([this.#id], directory, text => log.push(text));
+    createInterface({ input: this.#running.child.stdout! }).on('line', line => {
       if (line.startsWith('begins ')) this.job = line.slice('begins '.length);
       else this.done.push(line);
     });
   }
 
   block(): void {
-    this.#child.send(BLOCK_MS);
+    this.#running.child.send(BLOCK_MS);
   }
 
   kill(): Promise<void> {
-    return killed(this.#child);
+    return this.#running.kill();
   }
 }
 

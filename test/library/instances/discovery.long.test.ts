@@ -1,11 +1,10 @@
 import { spawn } from 'node:child_process';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/index.ts';
-import { RunningProgram } from '../../compat/programs/sandbox.ts';
 import { nameServer, SERVFAIL } from '../../support/name-server.ts';
-import { endWithThisProcess } from '../../support/process-children.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { serverCommand } from '../../support/process-program.ts';
+import { RunningProgram } from '../../support/running-program.ts';
 
 const PATIENT = { timeout: 60_000 };
 const READY = 'ready to serve client requests';
@@ -53,7 +52,6 @@ async function start(flags: string[], says: string): Promise<RunningProgram> {
     NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(PRELOAD)}`,
   };
   const child = spawn(command[0]!, [...command.slice(1), ...flags], { env });
-  endWithThisProcess(child);
   const server = new RunningProgram(child);
   onTestFinished(async () => void (await server.kill('SIGKILL')));
   await expect.poll(() => server.log, PATIENT).toContain(says);

@@ -1,11 +1,11 @@
 // Real processes of one service that calls `joinCluster()` with a store. Each runs `replica.mjs`.
 
 import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
-import { endWithThisProcess } from '../../support/process-children.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { COMPILE_CACHE } from '../../support/process-program.ts';
 import { until } from '../../support/process-wait.ts';
+import { RunningProgram } from '../../support/running-program.ts';
 
 const BUILT_LIBRARY = join(import.meta.dirname, '../../../dist/node/index.js');
 const WAIT_MS = 90_000;
@@ -23,8 +23,7 @@ export interface ReplicaEvent {
 
 export class ServiceReplica {
   readonly startedAt = Date.now();
-  readonly #child: ChildProcess;
-  readonly #ended: Promise<unknown>;
+  readonly #program: RunningProgram;
   readonly #service: Replicas;
   readonly name: string;
   #lastId = 0;
@@ -32,14 +31,13 @@ export class ServiceReplica {
   constructor(service: Replicas, name: string, child: ChildProcess) {
     this.#service = service;
     this.name = name;
-    this.#child = child;
-    this.#ended = once(child, 'close');
+    this.#program = new RunningProgram(child);
   }
 
   /** Calls a function of `calls` in `replica.mjs`. */
   async call<T = unknown>(name: string, ...args: unknown[]): Promise<T> {
     const id = ++this.#lastId;
-    this.#child.send({ id, name, args });
+    this.#program.child.send({ id, name, args });
     const answer = await until(
       `${this.name} answers ${name}`,
       () => this.all('answer').find(event => event.id === id),
@@ -69,12 +67,11 @@ export class ServiceReplica {
   }
 
   signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
+    this.#program.child.kill(signal);
   }
 
-  async end(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    this.#child.kill(signal);
-    await this.#ended;
+  end(signal?: NodeJS.Signals): Promise<void> {
+    return this.#program.kill(signal);
   }
 }
 
@@ -98,9 +95,8 @@ export class Replicas {
     const child = fork(
       new URL('replica.mjs', import.meta.url),
       [JSON.stringify({ library, options: all })],
-      { cwd: this.#cwd, execArgv: [], env: { NODE_ENV: 'production' } },
+      { cwd: this.#cwd, execArgv: [], env: { ...COMPILE_CACHE, NODE_ENV: 'production' } },
     );
-    endWithThisProcess(child);
     child.on('message', (event: ReplicaEvent) => {
       this.events.push({ ...event, replica: name, at: Date.now() });
     });

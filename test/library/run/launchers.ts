@@ -1,18 +1,19 @@
 // Real processes of `kontiki run` on loopback, by default with app.mjs below a shell.
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { ClusterReport } from '../../../src/shared/health/report.ts';
 import { signInAt } from '../../support/admin-port.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import * as wait from '../../support/process-wait.ts';
+import { has, RunningProgram } from '../../support/running-program.ts';
 
 export const CLI = join(import.meta.dirname, '../../../dist/cli/main.js');
 export const APP = join(import.meta.dirname, 'app.mjs');
 export const TOKEN = 'a-token-for-the-tests';
 const WAIT_MS = 60_000;
+const POLL_MS = 25;
 
 export interface Start {
   /** The `kontiki` command of another build. */
@@ -32,16 +33,13 @@ export interface Start {
   readonly dataDir?: string | null;
 }
 
-export async function until<T>(
+/** Waits for a truthy result. `describe` gives the logs for a failure. */
+export function until<T>(
   find: () => T | Promise<T>,
   describe: () => string,
   limitMs = WAIT_MS,
 ): Promise<NonNullable<T>> {
-  for (const end = Date.now() + limitMs; Date.now() < end; await pause(25)) {
-    const found = await find();
-    if (found) return found;
-  }
-  throw new Error(`gave up waiting: ${describe()}`);
+  return wait.until(describe, async () => (await find()) || null, limitMs, POLL_MS);
 }
 
 export class Member {
@@ -51,10 +49,7 @@ export class Member {
   readonly peerPort: number;
   readonly adminPort: number;
   readonly url: string;
-  /** The output of its present process. */
-  log = '';
-  process!: ChildProcess;
-  exited!: Promise<number | null>;
+  #program: RunningProgram | undefined;
   readonly #cluster: Launchers;
 
   constructor(cluster: Launchers, n: number, [port, peerPort, adminPort]: readonly number[]) {
@@ -76,8 +71,21 @@ export class Member {
     return join(this.folder, 'node');
   }
 
+  /** The output of its present process. */
+  get log(): string {
+    return this.#program?.text ?? '';
+  }
+
+  get process(): ChildProcess {
+    return this.#program!.child;
+  }
+
+  get exited(): Promise<number | null> {
+    return this.#program!.exited;
+  }
+
   get isRunning(): boolean {
-    return this.process?.exitCode === null && this.process.signalCode === null;
+    return this.#program?.isRunning ?? false;
   }
 
   /** The process group of its last application. */
@@ -121,23 +129,18 @@ export class Member {
       ...{ env, cwd },
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     });
-    this.log = '';
-    for (const stream of [child.stdout!, child.stderr!])
-      stream.on('data', text => child === this.process && (this.log += text));
-    this.process = child;
-    this.exited = once(child, 'close').then(([code]) => code);
+    this.#program = new RunningProgram(child);
     return this;
   }
 
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
-    if (this.isRunning) this.process.kill(signal);
-    return this.exited;
+    const program = this.#program;
+    await program?.kill(signal);
+    return program?.exited ?? null;
   }
 
   logs(pattern: RegExp | string): Promise<unknown> {
-    const has = () =>
-      typeof pattern === 'string' ? this.log.includes(pattern) : pattern.test(this.log);
-    return until(has, () => `${pattern} is not in\n${this.log}`);
+    return this.#program!.until(`it logs ${pattern}`, () => has(this.log, pattern), WAIT_MS);
   }
 
   /** Null if nothing listens. */

@@ -1,11 +1,12 @@
 // A bank in three processes, whose callers retry each transfer with its idempotency key until it is acknowledged.
 
-import { type ChildProcess, fork } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
+import { RunningProgram } from '../../support/running-program.ts';
 import { testMode } from '../../support/virtual-thread.ts';
 
 export const IDS = [1, 2, 3];
@@ -19,8 +20,8 @@ interface State {
 
 export class Bank {
   readonly root = temporaryDirectory();
-  readonly errors = new Map<number, string>();
-  readonly #processes = new Map<number, ChildProcess>();
+  /** The last process of each node. */
+  readonly #processes = new Map<number, RunningProgram>();
   readonly #answers = new Map<number, (answer: { value?: unknown; error?: string }) => void>();
   /** The row that each acknowledged transfer has got. */
   readonly #rows = new Map<number, number>();
@@ -63,29 +64,28 @@ export class Bank {
     };
     const file = join(import.meta.dirname, this.#program);
     const child = fork(file, [JSON.stringify(options)], { silent: true, execArgv: [] });
-    this.#processes.set(id, child.setMaxListeners(100));
-    this.errors.set(id, '');
-    child.stderr!.on('data', text => this.errors.set(id, this.errors.get(id) + text));
+    this.#processes.set(id, new RunningProgram(child.setMaxListeners(100)));
     child.on('message', (answer: { call: number }) =>
       this.#answers.get(answer.call)?.(answer as never),
     );
-    child.on('close', () => this.#processes.delete(id));
     await Promise.race([once(child, 'message'), once(child, 'close')]);
-    expect(this.isRunning(id), this.errors.get(id)).toBe(true);
+    expect(this.isRunning(id), this.log(id)).toBe(true);
   }
 
   isRunning(id: number): boolean {
-    return this.#processes.has(id);
+    return this.#processes.get(id)?.isClosed === false;
+  }
+
+  log(id: number): string {
+    return this.#processes.get(id)?.log ?? '';
   }
 
   async stop(signal: NodeJS.Signals, ...ids: number[]): Promise<void> {
-    const children = ids.flatMap(id => this.#processes.get(id) ?? []);
-    for (const child of children) child.kill(signal);
-    await Promise.all(children.map(child => once(child, 'close')));
+    await Promise.all(ids.map(id => this.#processes.get(id)?.kill(signal)));
   }
 
   signal(id: number, signal: NodeJS.Signals): void {
-    this.#processes.get(id)!.kill(signal);
+    this.#processes.get(id)!.child.kill(signal);
   }
 
   leader(): Promise<number> {
@@ -147,10 +147,10 @@ export class Bank {
   }
 
   call<T>(id: number, name: string, ...args: unknown[]): Promise<T> {
-    const child = this.#processes.get(id);
+    const child = this.#processes.get(id)?.child;
     const call = ++this.#calls;
     return new Promise((resolve, reject) => {
-      if (child === undefined) return reject(new Error(this.errors.get(id)));
+      if (child === undefined || !this.isRunning(id)) return reject(new Error(this.log(id)));
       const answered = ({ value, error }: { value?: unknown; error?: string }) => {
         this.#answers.delete(call);
         child.off('close', ended);

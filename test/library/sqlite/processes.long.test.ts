@@ -54,7 +54,7 @@ describe('processes with SQLite', { timeout: 600_000 }, () => {
       try {
         await bank.begin(20_000);
         await until('node 3 stops', () => !bank.isRunning(3), WAIT_MS);
-        expect(bank.errors.get(3)).toMatch(/STORAGE_FULL.*Free some space/);
+        expect(bank.log(3)).toMatch(/STORAGE_FULL.*Free some space/);
         await bank.progress();
         mount('remount,size=1g');
         await bank.start(3);

@@ -5,12 +5,11 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { RunningProgram } from '../../compat/programs/sandbox.ts';
 import { Authority } from '../../support/certificates.ts';
 import { fetchRuntime } from '../../support/fetch-tools.mjs';
-import { endWithThisProcess } from '../../support/process-children.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { pause } from '../../support/process-wait.ts';
+import { RunningProgram } from '../../support/running-program.ts';
 
 const NODE = [process.execPath];
 const SECRET = 'the secret of these tests, 0123456789';
@@ -24,7 +23,6 @@ function start([command, ...args]: readonly string[], file: string, options: obj
   const quiet = { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1', DENO_DIR: join(directory, 'deno') };
   const program = [join(import.meta.dirname, file), JSON.stringify(options)];
   const child = spawn(command!, [...args, ...program], { env: { ...process.env, ...quiet } });
-  endWithThisProcess(child);
   const running = new RunningProgram(child);
   onTestFinished(() => running.kill());
   return running;

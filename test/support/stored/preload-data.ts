@@ -4,11 +4,10 @@ import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { RunningProgram } from '../../compat/programs/sandbox.ts';
 import { installIn } from '../../library/sqlite/orms/packages.ts';
-import { endWithThisProcess } from '../process-children.ts';
 import { until, WaitError } from '../process-wait.ts';
 import { buildReleased, type Released } from '../released.ts';
+import { RunningProgram } from '../running-program.ts';
 
 /** Within 32 bits, beyond them, and with more digits than some releases of SQLite print. */
 export const PROVIDER_IDS = [4711, -7, 2 ** 31 - 1, 2 ** 31, -(2 ** 31) - 1, 1_234_567_890_123_456];
@@ -69,7 +68,6 @@ export async function startPreloaded(
   });
   const env = { KONTIKI_ONE_MACHINE: 'true', NODE_OPTIONS: '--import ./kontiki.mjs', ...variables };
   const child = spawn(process.execPath, ['../server.js'], { cwd, env });
-  endWithThisProcess(child);
   const program = new RunningProgram(child);
   const isReady = async (): Promise<boolean> => {
     if (!program.isRunning) throw new WaitError('the application has ended');

@@ -5,13 +5,13 @@ import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { commandsIn, filesOf, samplesOf, sharedFiles } from '../../../compat/docs/pages.ts';
-import { RunningProgram, Sandbox } from '../../../compat/programs/sandbox.ts';
+import { Sandbox } from '../../../compat/programs/sandbox.ts';
 import { startMinio } from '../../../support/minio.ts';
-import { endWithThisProcess } from '../../../support/process-children.ts';
 import { freePorts } from '../../../support/process-ports.ts';
 import { until } from '../../../support/process-wait.ts';
 import { onQuietMachine } from '../../../support/proof.ts';
 import { hasProgram } from '../../../support/requirements.ts';
+import { RunningProgram } from '../../../support/running-program.ts';
 
 const PAGE = 'docs/operate/backup.md';
 const [, turnOn] = samplesOf(PAGE, 'js').map(({ text }) => text);
@@ -78,7 +78,6 @@ test.skipIf(!hasProgram('minio'))(
         .replace(':3001', `:${port}`)
         .replace('TARGET', target);
       const child = spawn('sh', ['-c', `exec env ${here}`], { cwd: sandbox.folder, env });
-      endWithThisProcess(child);
       const program = new RunningProgram(child);
       onTestFinished(() => program.kill());
       return program;
@@ -171,7 +170,6 @@ test.skipIf(!hasProgram('minio'))(
       const location = { BACKUP_BUCKET: bucket, BACKUP_DIR: 'missing', ...variablesOf(minio) };
       const env = { KONTIKI_ONE_MACHINE: 'true', ...location, ...variables };
       const child = spawn(process.execPath, args, { cwd: sandbox.folder, env });
-      endWithThisProcess(child);
       const program = new RunningProgram(child);
       onTestFinished(() => program.kill());
       return program.ended();

@@ -8,11 +8,10 @@ import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
 import { commandsIn, samplesOf, sharedFiles } from '../../../compat/docs/pages.ts';
-import { RunningProgram } from '../../../compat/programs/sandbox.ts';
-import { endWithThisProcess } from '../../../support/process-children.ts';
 import { freePorts } from '../../../support/process-ports.ts';
 import { until } from '../../../support/process-wait.ts';
 import { onQuietMachine } from '../../../support/proof.ts';
+import { RunningProgram } from '../../../support/running-program.ts';
 import type { Project } from './project.ts';
 
 const PAGE = 'docs/guide/web-app.md';
@@ -38,7 +37,6 @@ export async function followWebGuide(project: Project, orm: string): Promise<voi
     const line = withPorts(text).replace('npx kontiki', `node "${resolve('dist/cli/main.js')}"`);
     const env = { PATH: `${dirname(process.execPath)}:${process.env['PATH']}` };
     const child = spawn('sh', ['-c', exported + line], { cwd: project.folder, env });
-    endWithThisProcess(child);
     const program = new RunningProgram(child);
     onTestFinished(() => program.kill());
     return program;

@@ -45,13 +45,13 @@ describe.runIf(hasOpenssl())('members with `thread`', { timeout: 300_000 }, () =
   test('repair a damaged database, and restore the last write after the loss of all disks', async () => {
     const { cluster, leader, followers, ready } = await start();
     const damaged = followers[0]!;
-    const hasBackup = () => /saved a backup/.test([...cluster.errors.values()].join());
+    const hasBackup = () => IDS.some(id => cluster.log(id).includes('saved a backup'));
     await until('the first backup is saved', hasBackup, WAIT_MS);
     await cluster.stop('SIGTERM', damaged);
     writeFileSync(join(cluster.root, `${damaged}/db/state.sqlite`), Buffer.alloc(8192, 0x5a));
     await cluster.start(damaged);
     await ready(damaged);
-    expect(cluster.errors.get(damaged)).toContain('the cluster has replaced this node');
+    expect(cluster.log(damaged)).toContain('the cluster has replaced this node');
     await cluster.call(damaged, 'exec', INSERT);
     // The leader uploads only every few seconds, so a closing follower usually has to store that write.
     await cluster.stop('SIGKILL', leader);

@@ -179,13 +179,14 @@ test('a note comes back as it is, but a divergence without a text gets one', () 
 
 test('an inspection changes nothing, and finds what a start finds, whichever file is harmed', async () => {
   const original = await usedDirectory();
-  const paths = ['none', 'log', ...original.files()];
+  const paths = ['none', 'log', 'snapshots', ...original.files()];
   await forEachCombination(
     { path: paths, harm: ['removed', 'first byte', 'last byte'] },
     async ({ path, harm }) => {
       const disk = original.clone();
       const bytes = disk.peek(path);
-      if (path === 'log' && harm === 'removed') await disk.removeTree(path);
+      if ((path === 'log' || path === 'snapshots') && harm === 'removed')
+        await disk.removeTree(path);
       else if (bytes !== null && harm === 'removed') await disk.remove(path);
       else if (bytes !== null)
         disk.poke(path, harm === 'first byte' ? 0 : bytes.length - 1, Uint8Array.of(7));
@@ -196,8 +197,10 @@ test('an inspection changes nothing, and finds what a start finds, whichever fil
       const history = await damaged.readHistory!();
       assert.deepEqual(checksums(disk, /./), before);
 
-      const isHarmed = path.startsWith('snapshots') && harm !== 'removed';
-      const sound = [2, 1].filter(index => !path.includes(`${index}-2.snap`));
+      const isHarmed = path.startsWith('snapshots/') && harm !== 'removed';
+      const sound = [2, 1].filter(index =>
+        disk.files().some(one => one !== path && one.endsWith(`${index}-2.snap`)),
+      );
       assert.deepEqual(
         found.snapshots.map(({ last }) => last.index),
         sound,
@@ -358,6 +361,54 @@ test('a large snapshot is synced after each 8 MiB, and looks for room after each
     await writer.write(bytes.subarray(at, at + MIB / 2));
   assert.equal(await codeOf(writer.write(bytes.subarray(9 * MIB))), 'FULL');
   assert.deepEqual([syncs, looks], [[8], [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]]);
+});
+
+test('a snapshot with a header of any size is parsed in pieces of any size, and listed unless it is cut', () =>
+  forEachCombination(
+    { learners: [0, 50, 200], content: [0, 8, 1500] },
+    async ({ learners, content }) => {
+      const ids = Array.from({ length: learners }, (_, i) => 2 ** 50 + i);
+      const meta = { ...snapshotAt(5, 2), config: { ...CONFIG, learners: ids } };
+      const data = Buffer.alloc(content, 'content');
+      const bytes = await snapshotOf(data, meta);
+      const dice = new Dice(learners + content);
+      for (let round = 0; round < 10; round++) {
+        const parts: Uint8Array[] = [];
+        const parser = new SnapshotParser(5, part => parts.push(part));
+        for (let at = 0; at < bytes.length;)
+          parser.push(bytes.subarray(at, (at += dice.pick([1, 4, 8, 12, 700]))));
+        assert.deepEqual([parser.done, parser.meta, Buffer.concat(parts)], [true, meta, data]);
+      }
+      const header = bytes.length - 16 - (content && content + 8);
+      for (const length of [0, header - 1, header, bytes.length]) {
+        const disk = new MemoryDisk();
+        await disk.makeDir('snapshots');
+        await writeFile(disk, 'snapshots/0000000000000005-2.snap', bytes.subarray(0, length));
+        for (const name of ['from-3-a.part', 'from-3-a', 'a.part'])
+          await writeFile(disk, `snapshots/${name}`, '');
+        const files = await filesOn(disk);
+        assert.deepEqual(
+          [files.all, files.warnings.length],
+          length < header ? [[], 1] : [[meta], 0],
+        );
+        assert.deepEqual((await disk.list('snapshots')).slice(1), ['from-3-a.part']);
+        await writeFile(disk, 'snapshots/own-0000000000000005-2.snap.tmp', Buffer.alloc(9000));
+        const writer = await files.create(meta);
+        await writer.write(data);
+        await writer.finish();
+        assert.equal(Buffer.compare(disk.peek(disk.files()[0]!)!, bytes), 0);
+      }
+    },
+  ));
+
+// The last release has to read these files after a rollback. A new format needs a gate (CONTRIBUTING.md).
+test('the bytes of the log and of snapshots stay the same', async () => {
+  const disk = await usedDirectory();
+  await writeFile(disk, 'received', await snapshotOf(new Uint8Array(70_000)));
+  assert.deepEqual(
+    Object.values(checksums(disk, /^(followed|log|received|snapshots)/)),
+    [2753582550, 800584503, 3669107485, 2882423298, 2956333992, 3699012567],
+  );
 });
 
 test('a sixteenth of a volume is reserved for the log, and 64 MiB at most', () => {

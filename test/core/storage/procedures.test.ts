@@ -8,7 +8,15 @@ import { StorageError } from '../../../src/core/storage/log-store.ts';
 import type { DiskOp, MemoryDisk, Verdict } from '../../../src/core/storage/memory/disk.ts';
 import { IS_PROOF } from '../../support/proof.ts';
 import { seededRandom } from '../conformance/storage-fixtures.ts';
-import { checksums, PROCEDURES, usedDirectory, type View, viewOf } from './procedures.ts';
+import {
+  checksums,
+  open,
+  PROCEDURES,
+  usedDirectory,
+  type View,
+  viewOf,
+  viewOfStore,
+} from './procedures.ts';
 
 const RANDOM_LOSSES = IS_PROOF ? 20 : 1;
 const CHANGES = /write|sync|rename|remove|make|truncate/i;
@@ -98,6 +106,28 @@ describe.each(PROCEDURES)('$name', ({ name, prepare, run, effect, meanwhile = []
       if (error !== null || !mayFail(hit, name))
         assert.equal(error, failure, `${hit.kind} ${hit.path}`);
       await disk.lock('lock');
+    }
+  });
+
+  test('leaves nothing after a kill that the next start sees, and a power cut then takes back', async () => {
+    const { disk: original } = await setUp();
+    for (let at = 1; ; at++) {
+      const { disk, hit } = await runWith(original, at, { kind: 'halt', applied: true });
+      if (hit === undefined) return;
+      // A marker whose removal is taken back only refuses the directory again.
+      if (!CHANGES.test(hit.kind) || hit.path === 'condemned') continue;
+      disk.killProcess();
+      const store = await open(disk).catch(() => null);
+      if (!store?.recovered) continue;
+      const seen = await viewOfStore(disk, store);
+      disk.crash();
+      const { log, term, snapshots } = (await viewOf(disk)) as View;
+      assert.deepEqual([log, term], [seen.log, seen.term], `after ${hit.kind} ${hit.path}`);
+      assert.ok(seen.snapshots.every(index => snapshots.includes(index)));
+      assert.deepEqual(
+        disk.files().filter(path => /^snapshots.*tmp$/.test(path)),
+        [],
+      );
     }
   });
 

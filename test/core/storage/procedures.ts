@@ -34,7 +34,11 @@ async function save(store: FileLogStore, index: number): Promise<void> {
   await writer.finish();
 }
 
-export async function writeFile(disk: MemoryDisk, path: string, text: string): Promise<void> {
+export async function writeFile(
+  disk: MemoryDisk,
+  path: string,
+  text: string | Uint8Array,
+): Promise<void> {
   const file = await disk.open(path, 'ifMissing');
   await file.write(0, Buffer.from(text));
   await file.sync();
@@ -69,7 +73,7 @@ export function checksums(disk: MemoryDisk, pattern = KEPT): Record<string, numb
 
 export type View = Awaited<ReturnType<typeof viewOfStore>>;
 
-async function viewOfStore(disk: MemoryDisk, store: FileLogStore) {
+export async function viewOfStore(disk: MemoryDisk, store: FileLogStore) {
   const { identity, recovered, notes, unverified, hasSetAside } = store;
   const snapshots: number[] = [];
   for (let index = 1; index <= 5; index++) {

@@ -6,15 +6,21 @@ import { Slab } from '../../../src/core/base/slab.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import {
   batchBytes,
+  beginBatch,
   readBatchHeader,
   readBytes,
   readPayload,
+  sealBatch,
 } from '../../../src/core/storage/log/batch.ts';
-import { type LogRecord, readRecord } from '../../../src/core/storage/log/record.ts';
+import {
+  type LogRecord,
+  readRecord,
+  writeClosedRecord,
+} from '../../../src/core/storage/log/record.ts';
 import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
 import { type LogStoreOptions, openLogStore } from '../../../src/core/storage/open.ts';
 import { inspectDirectory } from '../../../src/core/storage/salvage/inspect.ts';
-import { ByteReader } from '../../../src/core/wire/bytes.ts';
+import { ByteReader, ByteWriter } from '../../../src/core/wire/bytes.ts';
 import { forEachCombination } from '../../support/combinations.ts';
 import { Dice } from '../../support/dice.ts';
 import {
@@ -57,6 +63,16 @@ function batchesOn(disk: MemoryDisk, align: number): Batch[] {
     }
   }
   return batches;
+}
+
+/** An intact batch of another segment. */
+function foreignBatch(sequence: number, bytes: number, align: number): Uint8Array {
+  const writer = new ByteWriter();
+  beginBatch(writer);
+  writeClosedRecord(writer);
+  sealBatch(writer, { sequence, segmentCrc: 1, previousCrc: 1 }, align);
+  writer.zeros(bytes - writer.length);
+  return writer.view();
 }
 
 const entriesIn = (records: readonly LogRecord[]): Entry[] =>
@@ -220,22 +236,31 @@ test.each([
   },
 );
 
-test.each([512, 4096])(
-  'damage to one batch is named, and a scan loses only that batch (alignment %i)',
-  async align => {
+test.each([
+  [512, 512],
+  [4096, 4096],
+  [4096, 600 * KIB],
+])(
+  'damage to one batch is named, and a scan loses only that batch (alignment %i, entries of %i bytes)',
+  async (align, size) => {
     const original = new MemoryDisk({ name: 'data' });
-    const options = { alignBytes: align, segmentBytes: 8 * align };
-    for (const from of [1, 3, 5]) {
+    const options = { alignBytes: align, segmentBytes: 8 * size };
+    const isLarge = size > align;
+    const data = Buffer.alloc(size, 'data');
+    // The log of large entries is one segment, which recovery reads in several windows.
+    for (const from of isLarge ? [1] : [1, 3, 5]) {
       const store = await openLogStore({ disk: original, identity: IDENTITY, options });
       if (from === 1) await store.bootstrap(FIRST_STATE);
-      await append(store, { hardState: hardState(2), entries: [entry(from, 2, align)] });
-      await append(store, { entries: [entry(from + 1, 2, align)] });
-      if (from < 5) await store.close();
+      const large = [0, 1, 2].map(i => ({ ...entry(from + i, 2, 0), data }));
+      if (isLarge) await append(store, { entries: large.slice(0, 2) });
+      else await append(store, { hardState: hardState(2), entries: large.slice(0, 1) });
+      await append(store, { entries: isLarge ? large.slice(2) : large.slice(1, 2) });
+      if (from < 5 && !isLarge) await store.close();
     }
     const batches = batchesOn(original, align);
     const values = {
-      batch: [...batches.keys()],
-      harm: ['flipped', 'header flipped', 'end zeroed', 'zeroed', 'cut'],
+      batch: [...batches.keys()].slice(isLarge ? -2 : 0),
+      harm: ['flipped', 'header flipped', 'end zeroed', 'zeroed', 'cut', 'misdirected'],
     } as const;
     await forEachCombination(values, async ({ batch: number, harm }) => {
       const batch = batches[number]!;
@@ -248,12 +273,13 @@ test.each([512, 4096])(
       else if (harm === 'header flipped') flip(at + 12);
       else if (harm === 'end zeroed') disk.poke(path, at + bytes - 1, new Uint8Array(1));
       else if (harm === 'zeroed') disk.poke(path, at, new Uint8Array(bytes));
+      else if (harm === 'misdirected') disk.poke(path, at, foreignBatch(sequence, bytes, align));
       else await (await disk.open(path, 'never')).truncate(at + bytes - 1);
       const isLost = (one: Batch) =>
         one === batch || (harm === 'cut' && one.path === path && one.at > at);
       const lost = batches.filter(isLost);
       const isTail = lost.includes(batches.at(-1)!);
-      const isTorn = isTail && !harm.includes('flipped');
+      const isTorn = isTail && (harm.includes('zeroed') || harm === 'cut');
 
       const { log, damage, recovered, close } = await inspectDirectory(disk);
       await close();
@@ -266,7 +292,8 @@ test.each([512, 4096])(
       assert.equal(outline(log.records), outline(expected));
       if (!isTorn) {
         assert.ok(
-          damage[0]!.startsWith(`data/${path} is damaged at offset ${at}: batch ${sequence} `),
+          damage[0]!.startsWith(`data/${path} is damaged at offset ${at}: `) &&
+            damage[0]!.includes(`batch ${sequence} `),
           damage[0],
         );
         const next = batches[number + 1];

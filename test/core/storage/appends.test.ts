@@ -40,7 +40,9 @@ test.each(RUNS)('appends overlap until $end, seed $seed', async ({ end, seed }) 
   await store.bootstrap(FIRST_STATE);
   const waiting: (() => void)[] = [];
   disk.schedule = complete => waiting.push(complete);
+  let completions = 0;
   const complete = async () => {
+    assert.ok(++completions < 5000, 'the log makes no progress');
     waiting.splice(dice.between(0, waiting.length - 1), 1)[0]?.();
     await turn();
   };

@@ -462,7 +462,7 @@ export class Applier {
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i]!;
       if (entry.kind === 'noop') this.#marks.record(entry);
-      if (entry.kind !== 'config' || entry.config === null) continue;
+      if (entry.config === null) continue;
       this.#configs.add(entry.index, entry.config);
       this.#events.configApplied?.(entry);
     }

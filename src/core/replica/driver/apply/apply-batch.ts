@@ -115,8 +115,7 @@ function isPlain(entries: readonly Entry[]): boolean {
 
 /** The result for an entry that is not a state machine command. */
 export function resultOf(entry: Entry): unknown {
-  if (entry.kind === 'openSession') return openedSession(entry);
-  return entry.kind === 'config' ? entry.config : null;
+  return entry.kind === 'openSession' ? openedSession(entry) : entry.config;
 }
 
 export function sessionError(entry: Entry, refusal: Refusal): KontikiError {

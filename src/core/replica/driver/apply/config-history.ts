@@ -16,10 +16,9 @@ export class ConfigHistory {
   /** Loads the recovered configurations up to the machine's applied index. */
   constructor({ snapshot, entries }: PersistentState, applied: LogIndex) {
     this.#configs = [{ config: snapshot.config, configIndex: snapshot.configIndex }];
-    for (const { kind, index, config } of entries) {
-      if (kind !== 'config' || config === null) continue;
-      if (index > snapshot.last.index && index <= applied) this.add(index, config);
-    }
+    for (const { index, config } of entries)
+      if (config !== null && index > snapshot.last.index && index <= applied)
+        this.add(index, config);
   }
 
   add(configIndex: LogIndex, config: Configuration): void {

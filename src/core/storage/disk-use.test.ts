@@ -1,4 +1,4 @@
-// How the store uses its disk: it closes what it opens, survives a lack of room, and writes in large portions.
+// How the store uses its disk: it survives a lack of room, and writes in large portions.
 
 import { expect, test } from 'vitest';
 import {
@@ -14,8 +14,6 @@ import { Preallocation } from './log/preallocation.ts';
 import { StorageError } from './log-store.ts';
 import { type DiskOp, MemoryDisk } from './memory/disk.ts';
 import { openLogStore } from './open.ts';
-import { inspectDirectory } from './salvage/inspect.ts';
-import { beginSalvage, finishSalvage } from './salvage/rewrite.ts';
 import { openDamagedStore } from './set-aside.ts';
 
 const MIB = 1024 * 1024;
@@ -49,41 +47,6 @@ async function setAside(disk: MemoryDisk): Promise<void> {
   await damaged.setAside(IDENTITY, 'a test');
   await damaged.close();
 }
-
-test.each<[string, (disk: MemoryDisk) => Promise<void>]>([
-  ['a restart', async disk => (await open(disk)).close()],
-  [
-    'a log that grows by several segments',
-    async disk => {
-      const store = await open(disk);
-      for (const index of [4, 5, 6])
-        await append(store, { entries: entries(index, index, 2, 9000) });
-      await store.close();
-    },
-  ],
-  ['an inspection', async disk => (await inspectDirectory(disk)).close()],
-  ['setting files aside', setAside],
-  [
-    'a salvage',
-    async disk => {
-      const state = { ...FIRST_STATE, hardState: hardState(2), entries: entries(1, 2, 2) };
-      await beginSalvage(disk, 'salvaged-1');
-      await finishSalvage(disk, 'salvaged-1', { identity: IDENTITY, state, snapshot: null });
-    },
-  ],
-])('%s closes each file that it opens', async (_, work) => {
-  const { disk, pathsOf } = await used();
-  await work(disk);
-  expect(pathsOf('open')).not.toEqual([]);
-  expect(pathsOf('close').sort()).toEqual(pathsOf('open').sort());
-});
-
-test('the notes are set aside with the log', async () => {
-  const { disk } = await used();
-  await setAside(disk);
-  expect(disk.peek('answers')).toBeNull();
-  expect(new TextDecoder().decode(disk.peek('damaged-1/answers')!)).toBe('a note');
-});
 
 test('the log is set aside with one rename on a disk that can rename directories', async () => {
   const { disk } = await used();

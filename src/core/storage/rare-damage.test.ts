@@ -16,7 +16,6 @@ import { MemoryDisk } from './memory/disk.ts';
 import { openLogStore } from './open.ts';
 import { inspectDirectory } from './salvage/inspect.ts';
 import { scanLog } from './salvage/scan-log.ts';
-import { openDamagedStore } from './set-aside.ts';
 import { SnapshotParser } from './snapshots/format.ts';
 
 const META = snapshotAt(3, 2);
@@ -62,13 +61,6 @@ test('a snapshot is as large after a restart as its file', async () => {
   expect(reader!.size).toBe(disk.peek(path)!.length);
 });
 
-test('a snapshot that ends within its header is ignored', async () => {
-  const { disk, store, path } = await withSnapshot();
-  await store.close();
-  await truncate(disk, path, 20);
-  expect((await open(disk)).newestSnapshot).toBeNull();
-});
-
 test('a read beyond the end of a snapshot returns no bytes', async () => {
   const reader = (await (await withSnapshot()).store.openSnapshot(META))!;
   expect(await reader.read(reader.size + 10, 10)).toHaveLength(0);
@@ -81,23 +73,6 @@ test.each([0, 2 ** 31])('a snapshot whose header claims %i bytes is refused', as
   disk.poke(path, 4, writer.view());
   const parser = new SnapshotParser(IDENTITY.clusterId);
   expect(() => parser.push(disk.peek(path)!)).toThrow('bad header length');
-});
-
-test('a recovery record that is no longer text is reported as damage', async () => {
-  const { disk, store } = await begun();
-  await store.keepHeir({ of: 77, birth: 5, index: 12 });
-  await store.close();
-  disk.poke('followed', 0, new Uint8Array(20));
-  await expect(open(disk)).rejects.toMatchObject({ code: 'CORRUPT' });
-});
-
-test('a damaged header of the last batch before a crash is not taken for a torn write', async () => {
-  const { disk, store } = await begun();
-  const at = store.logBytes;
-  await append(store, { hardState: hardState(2), entries: entries(1, 3, 2) });
-  disk.crash();
-  disk.poke(segmentPath(1), at + 24, Uint8Array.of(0xff));
-  await expect(open(disk)).rejects.toThrow('was written, but its header is not readable');
 });
 
 test("a segment's header is not intact if it is short or has another magic number", async () => {
@@ -133,37 +108,4 @@ test('entries are found in a segment whose header is lost', async () => {
   const { records } = await scanLog(disk, IDENTITY);
   const found = records.flatMap(record => (record.kind === 'entries' ? record.entries : []));
   expect(found.map(({ index }) => index)).toEqual(expect.arrayContaining([1, 2]));
-});
-
-test('a scan ends with a gap if unreadable bytes follow the last intact batch', async () => {
-  const { disk, store } = await begun();
-  await store.close();
-  const [name] = (await disk.list('log')).sort();
-  expect((await scanLog(disk, IDENTITY)).records.at(-1)).toEqual({ kind: 'closed' });
-  const path = `log/${name}`;
-  const file = await disk.open(path, 'never');
-  await file.write(disk.peek(path)!.length + 100, Uint8Array.of(1));
-  expect((await scanLog(disk, IDENTITY)).records.at(-1)).toEqual({ kind: 'gap' });
-});
-
-test('an inspection finds no damage in an intact directory', async () => {
-  const { disk, store } = await begun();
-  await store.close();
-  expect((await inspectDirectory(disk)).damage).toEqual([]);
-});
-
-test('an inspection names a missing identity file beside a log', async () => {
-  const { disk, store } = await begun();
-  await store.close();
-  await disk.remove('identity');
-  expect((await inspectDirectory(disk)).damage).toEqual(['data/identity is missing']);
-});
-
-test('the files that are set aside include an exact copy of the identity', async () => {
-  const { disk, store } = await begun();
-  await store.close();
-  const identity = disk.peek('identity')!.slice();
-  const damaged = await openDamagedStore(disk);
-  await damaged.setAside({ ...IDENTITY, nodeId: 9 }, 'a test');
-  expect(disk.peek('damaged-1/identity')).toEqual(identity);
 });

@@ -112,6 +112,34 @@ test.each(RUNS)('appends overlap until $end, seed $seed', async ({ end, seed }) 
   assert.deepEqual(image((await open(copy)).recovered), image(model.state));
 });
 
+test('a close waits for a segment that is being begun, and leaves no operation or open file', () =>
+  forEachCombination(
+    { completed: Array.from({ length: 16 }, (_, i) => i), fails: [true, false] },
+    async ({ completed, fails }) => {
+      const disk = new MemoryDisk();
+      let files = 0;
+      disk.fault = ({ kind }) => {
+        files += Number(kind === 'open') - Number(kind === 'close');
+        return null;
+      };
+      const store = await open(disk);
+      await store.bootstrap(FIRST_STATE);
+      const waiting: (() => void)[] = [];
+      disk.schedule = complete => waiting.push(complete);
+      store.append(batch({ entries: entries(1, 3, 1, 3000) }), () => {});
+      let isClosed = false;
+      for (let step = 0; !isClosed; step++) {
+        assert.ok(step < 100);
+        if (step === completed) {
+          if (fails) store.append(batch({ entries: [entry(9, 1)] }), () => {});
+          void store.close().then(() => (isClosed = true));
+        } else waiting.shift()?.();
+        await turn();
+      }
+      assert.deepEqual([waiting.length, files], [0, 0]);
+    },
+  ));
+
 test('a start asks for room only on a full disk, and then tries once more', () =>
   forEachCombination(
     { code: ['FULL', 'IO'], hasPart: [true, false], canMakeRoom: [true, false], fails: [1, 2] },

@@ -82,9 +82,20 @@ describe.each(PROCEDURES)('$name', ({ name, prepare, run, effect, meanwhile = []
     assert.deepEqual([...inFlight], []);
     const pathsOf = (kind: string) => operations.filter(op => op.kind === kind).map(op => op.path);
     assert.deepEqual(pathsOf('close').sort(), pathsOf('open').sort());
+    const changed = operations.filter(({ kind }) => /^(write|truncate)$/.test(kind));
+    for (const { path, number } of changed.filter(op => !op.path.startsWith('log/')))
+      assert.ok(
+        operations.some(op => op.kind === 'sync' && op.path === path && op.number > number),
+        path,
+      );
     await disk.lock('lock');
     whenDone.crash();
     assert.deepEqual([await viewOf(whenDone), await viewOf(disk)], [after, after]);
+    if (typeof after !== 'string' && after.log !== null) {
+      const withoutLog = whenDone.clone();
+      await withoutLog.removeTree('log');
+      assert.equal(await viewOf(withoutLog), 'CORRUPT', 'the loss of the log would be noticed');
+    }
     if (keeps === undefined) return;
     const kept = checksums(whenDone);
     for (const [path, checksum] of Object.entries(original)) {

@@ -294,7 +294,14 @@ test('entries are joined across a gap if the earlier one is committed or of the 
           for (const term of [1, 3, 4]) {
             const before = write(entry(3, 1), entry(4, termAtBase), entry(5, 3), entry(6, 3));
             const commit = { kind: 'hardState', hardState: hardState(4, 0, commitIndex) } as const;
-            const found = entriesAfter(base, [before, commit, between, write(entry(index, term))]);
+            const stale = { kind: 'hardState', hardState: hardState(4, 0, 1) } as const;
+            const found = entriesAfter(base, [
+              before,
+              commit,
+              stale,
+              between,
+              write(entry(index, term)),
+            ]);
             const kept = termAtBase === 2 ? ['5@3', '6@3'] : [];
             const isBroken = between === GAP || replacesLog(between);
             const isSure = !isBroken || index - 1 <= commitIndex || term === 3;

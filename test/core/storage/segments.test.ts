@@ -17,6 +17,8 @@ import {
   readRecord,
   writeClosedRecord,
 } from '../../../src/core/storage/log/record.ts';
+import { recoverLog } from '../../../src/core/storage/log/recovery.ts';
+import { segmentPath } from '../../../src/core/storage/log/segment.ts';
 import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
 import { type LogStoreOptions, openLogStore } from '../../../src/core/storage/open.ts';
 import { inspectDirectory } from '../../../src/core/storage/salvage/inspect.ts';
@@ -79,7 +81,7 @@ const entriesIn = (records: readonly LogRecord[]): Entry[] =>
   records.flatMap(record => (record.kind === 'entries' ? record.entries : []));
 const pathsOf = (batches: readonly Batch[]) => [...new Set(batches.map(({ path }) => path))];
 
-test.each([1, 2, 3, 4, 5, 6])(
+test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
   'a log keeps exactly the segments that it needs, seed %i',
   async seed => {
     const dice = new Dice(seed);
@@ -141,8 +143,14 @@ test.each([1, 2, 3, 4, 5, 6])(
           kept && dice.chance(0.5)
             ? snapshotAt(kept.index, kept.term)
             : snapshotAt(dice.between(base, last + 1), ++term);
-        await append(store, { snapshot });
-        model.append({ snapshot });
+        // All three share a batch.
+        const isNew =
+          snapshot.last.term > (live.at(-1)?.term ?? term) && snapshot.last.index > base;
+        const before = { entries: entries(last + 1, last + 3, term - 1, 0) };
+        const after = { entries: [entry(snapshot.last.index + 1, term)] };
+        const all = isNew && dice.chance(0.7) ? [before, { snapshot }, after] : [{ snapshot }];
+        await Promise.all(all.map(parts => append(store, parts)));
+        for (const parts of all) model.append(parts);
       } else if (kind === 'release') {
         await store.releaseCompacted();
         keepFrom = base + 1;
@@ -158,9 +166,9 @@ test.each([1, 2, 3, 4, 5, 6])(
       for (const batch of batches.filter(one => one.sequence > sequence)) {
         assert.equal(batch.sequence, ++sequence);
         const { path, at, bytes, records } = batch;
-        if (records.some(one => one.kind === 'install' && !one.keepSuffix))
-          for (const earlier of reach.keys()) reach.set(earlier, 0);
-        const written = entriesIn(records);
+        const replacedAt = records.findLastIndex(one => one.kind === 'install' && !one.keepSuffix);
+        if (replacedAt >= 0) for (const earlier of reach.keys()) reach.set(earlier, 0);
+        const written = entriesIn(records.slice(replacedAt + 1));
         reach.set(path, Math.max(reach.get(path) ?? 0, ...written.map(({ index }) => index)));
         const load = written.reduce((sum, { data }) => sum + data.length, 0);
         assert.ok(written.length <= 1 || load <= options.batchBytesTarget);
@@ -320,6 +328,53 @@ test.each([
     });
   },
 );
+
+test('a segment without a header is dropped only if it is the last, and was never in use', async () => {
+  const options = { alignBytes: 512, segmentBytes: 16 * KIB, trailingEntries: 0 };
+  const open = (disk: MemoryDisk) => openLogStore({ disk, identity: IDENTITY, options });
+  const values = {
+    segments: [1, 2, 3],
+    harmed: [1, 2, 3],
+    zeroed: [512, 1024, 16 * KIB],
+    isUsed: [true, false],
+    isCompacted: [true, false],
+  } as const;
+  await forEachCombination(values, async ({ segments, harmed, zeroed, isUsed, isCompacted }) => {
+    if (harmed > segments || (isCompacted && (!isUsed || harmed < segments))) return;
+    const disk = new MemoryDisk({ name: 'data' });
+    for (let number = 1; number <= segments; number++) {
+      const store = await open(disk);
+      if (number === 1) await store.bootstrap(FIRST_STATE);
+      if (number < segments || isUsed) await append(store, { entries: entries(number, number, 1) });
+      if (number === segments && isCompacted) await store.compact(snapshotAt(number, 1));
+      disk.crash();
+    }
+    const path = segmentPath(harmed);
+    disk.poke(path, 0, new Uint8Array(Math.min(zeroed, disk.peek(path)!.length)));
+    const { damage, log, recovered } = await inspectDirectory(disk.clone());
+    const showsUse = isUsed && zeroed < 16 * KIB;
+    const problem =
+      harmed < segments
+        ? ', and later segments exist'
+        : isCompacted && segments > 1
+          ? ''
+          : showsUse
+            ? ', but batch'
+            : null;
+    if (problem !== null) {
+      const said = `data/${path} is damaged: its header is missing${problem}`;
+      return assert.equal(
+        problem === ', but batch' ? damage[0]!.slice(0, said.length) : damage[0],
+        said,
+      );
+    }
+    if (segments === 1) return assert.deepEqual(damage, ['data/log is missing or empty']);
+    assert.deepEqual([damage, recovered!.entries.length], [[], segments - 1]);
+    assert.equal(log.records.at(-1)!.kind === 'gap', zeroed === 512);
+    await recoverLog(disk, IDENTITY, 0);
+    assert.equal(disk.peek(path), null);
+  });
+});
 
 test.each<[keyof LogStoreOptions, number[], number[]]>([
   ['alignBytes', [512, 1536, 65_536], [-512, 0, 1, 511, 513, 66_048]],

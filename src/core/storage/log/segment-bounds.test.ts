@@ -11,7 +11,6 @@ import {
 } from '../../../../test/core/conformance/storage-fixtures.ts';
 import { MemoryDisk } from '../memory/disk.ts';
 import { type FileLogStore, openLogStore } from '../open.ts';
-import { segmentPath } from './segment.ts';
 
 const OPTIONS = { segmentBytes: 4096, alignBytes: 512, trailingEntries: 0, batchBytesTarget: 1024 };
 const open = (disk: MemoryDisk) => openLogStore({ disk, identity: IDENTITY, options: OPTIONS });
@@ -75,20 +74,3 @@ test('segments that begin while appends are queued open again', async () => {
   await store.close();
   expect(indexesOf(await open(disk))).toEqual(range(1, 12));
 });
-
-test.each([
-  [3, false],
-  [4, true],
-])(
-  'a compaction from index %i removes the first segment of three entries: %s',
-  async (from, isRemoved) => {
-    const disk = new MemoryDisk();
-    const options = { ...OPTIONS, trailingEntries: 10 };
-    const store = await openLogStore({ disk, identity: IDENTITY, options });
-    await store.bootstrap({ ...FIRST_STATE, hardState: hardState(1), entries: entries(1, 3, 1) });
-    await append(store, { hardState: hardState(1, 1) });
-    await append(store, { entries: entries(4, 4, 1, 3000) });
-    await store.compact(snapshotAt(4, 1), from);
-    expect(disk.peek(segmentPath(1)) === null).toBe(isRemoved);
-  },
-);

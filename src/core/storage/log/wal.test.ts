@@ -397,14 +397,6 @@ test('an entry larger than anything the log was made for is refused, not written
   await expect(append(store, { entries: [huge] })).rejects.toThrow('entry 1 has');
 });
 
-test('options that make no sense are refused', async () => {
-  const wrong = [{ alignBytes: 100 }, { alignBytes: 0 }, { segmentBytes: 1000 }];
-  for (const options of wrong) {
-    const request = { disk: new MemoryDisk(), identity: IDENTITY, options };
-    await expect(openLogStore(request)).rejects.toBeInstanceOf(RangeError);
-  }
-});
-
 test('releasing compacted segments before the log has begun does nothing', async () => {
   const store = await open(new MemoryDisk());
   await expect(store.releaseCompacted()).resolves.toBeUndefined();

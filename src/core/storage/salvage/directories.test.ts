@@ -1,4 +1,4 @@
-// Whole directories as recovery, a repair and a salvage read them: large logs, files of other histories, failing disks.
+// Whole directories as recovery, a repair and a salvage read them: damaged headers, and files of other histories.
 
 import { expect, test } from 'vitest';
 import {
@@ -13,10 +13,8 @@ import { segmentPath } from '../log/segment.ts';
 import { StorageError } from '../log-store.ts';
 import { MemoryDisk } from '../memory/disk.ts';
 import { type FileLogStore, openLogStore } from '../open.ts';
-import { openDamagedStore } from '../set-aside.ts';
 import { readCommittedHistory } from './committed-history.ts';
-import { inspectDirectory } from './inspect.ts';
-import { beginSalvage, finishSalvage } from './rewrite.ts';
+import { finishSalvage } from './rewrite.ts';
 import { scanLog } from './scan-log.ts';
 
 const open = (disk: MemoryDisk, identity = IDENTITY) => openLogStore({ disk, identity });
@@ -83,25 +81,6 @@ test('a damaged header of the last segment is not taken for one that was never w
   await expect(open(disk)).rejects.toThrow('its header does not match its checksum');
 });
 
-test('the last batch is found and checked beyond the first megabyte of its segment', async () => {
-  const { disk, store } = await restarted();
-  // The first segments of a process are smaller.
-  for (const index of [4, 5, 6])
-    await append(store, { entries: entries(index, index, 2, 600_000) });
-  await append(store, { entries: entries(7, 7, 2) });
-  await store.close();
-  expect(await scanned(disk)).toBe('1 2 3 4 5 6 7');
-  const path = disk
-    .files()
-    .filter(one => one.startsWith('log/'))
-    .sort()
-    .at(-1)!;
-  const at = disk.peek(path)!.length - 4096;
-  expect(at).toBeGreaterThan(1024 * 1024);
-  disk.poke(path, at + 100, Uint8Array.of(0xff));
-  await expect(open(disk)).rejects.toThrow('was complete, but its checksum does not match');
-});
-
 test('the history of a directory ends with its newest snapshot if the log is shorter', async () => {
   const { disk, store } = await restarted();
   await save(store, 9);
@@ -119,41 +98,6 @@ test('the history of a directory has no end if damage may hide one', async () =>
   expect(await readCommittedHistory(disk, IDENTITY)).not.toHaveProperty('end');
 });
 
-test('an inspection lists the newest snapshot first', async () => {
-  const { disk, store } = await restarted();
-  for (const index of [1, 3]) await save(store, index);
-  await store.close();
-  const { snapshots } = await inspectDirectory(disk);
-  expect(snapshots.map(({ last }) => last.index)).toEqual([3, 1]);
-});
-
-test('an inspection does not report a failed read as damage', async () => {
-  const { disk, store } = await restarted();
-  await store.close();
-  const error = new StorageError('IO', 'no answer');
-  disk.fault = ({ kind, path }) =>
-    kind === 'read' && path === 'identity' ? { kind: 'fail', error } : null;
-  await expect(inspectDirectory(disk)).rejects.toBe(error);
-});
-
-test('a restart removes a snapshot that the node had not finished', async () => {
-  const { disk, store } = await restarted();
-  await store.createSnapshot(snapshotAt(2, 2));
-  disk.killProcess();
-  await open(disk);
-  expect(await disk.list('snapshots')).toEqual([]);
-});
-
-test('a finished salvage survives a power loss', async () => {
-  const { disk, store } = await restarted();
-  await store.close();
-  const state = { ...FIRST_STATE, hardState: hardState(2), entries: entries(1, 2, 2) };
-  await beginSalvage(disk, 'salvaged-1');
-  await finishSalvage(disk, 'salvaged-1', { identity: IDENTITY, state, snapshot: null });
-  disk.crash();
-  expect((await open(disk)).recovered!.entries).toHaveLength(2);
-});
-
 test('a scan finds the new log of an interrupted salvage after the old one', async () => {
   const { disk, store } = await restarted();
   await store.close();
@@ -164,13 +108,4 @@ test('a scan finds the new log of an interrupted salvage after the old one', asy
   const data = { identity: IDENTITY, state, snapshot: null };
   await expect(finishSalvage(disk, 'salvaged-1', data)).rejects.toBe(error);
   expect(await scanned(disk)).toBe('1 2 3 gap 1 2');
-});
-
-test('the identity of files that were set aside survives a power loss', async () => {
-  const { disk, store } = await restarted();
-  await store.close();
-  const identity = disk.peek('identity')!.slice();
-  await (await openDamagedStore(disk)).setAside({ ...IDENTITY, nodeId: 9 }, 'a test');
-  disk.crash();
-  expect(disk.peek('damaged-1/identity')).toEqual(identity);
 });

@@ -47,11 +47,6 @@ test.each([
   expect(entries.map(({ term, index }) => `${term}.${index}`).join(' ')).toBe(kept);
 });
 
-test('the end of the log is unknown until an entry follows the last gap', () => {
-  expect(outlineOf(log('1.1 gap c4'))).toMatchObject({ end: null, lastKnownIndex: 4 });
-  expect(outlineOf(log('1.1 gap 1.3')).end).toEqual({ term: 1, index: 3 });
-});
-
 test("the log's term is that of its last entry if the hard state with that term is lost", () => {
   expect(outlineOf(log('c1 gap 4.2')).term).toBe(4);
 });
@@ -59,9 +54,4 @@ test("the log's term is that of its last entry if the hard state with that term 
 test("the log's term is the highest of its hard states, even if an older copy follows", () => {
   const hardState = { currentTerm: 5, votedFor: 0, commitIndex: 0 };
   expect(outlineOf([{ kind: 'hardState', hardState }, ...log('gap c1')]).term).toBe(5);
-});
-
-test('a configuration that a later leader has overwritten is not among those of the log', () => {
-  const { configEntries } = outlineOf(log('1.1.config 1.2.config 2.2'));
-  expect(configEntries.map(({ index }) => index)).toEqual([1]);
 });

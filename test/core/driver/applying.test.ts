@@ -170,7 +170,7 @@ test.each(SEEDS)('a restarted applier follows its log and snapshots, seed %i', a
   };
   let base = await saveSnapshot(dice.pick([0, 20]));
   const machine = new SlowMachine(null, new Process(dice, clock));
-  const start: number = dice.pick([0, 20, 30, 30]);
+  const start: number = dice.pick([0, 20, dice.between(21, 30), dice.between(21, 30)]);
   const first = new JournalMachine();
   await history.replay(first, start);
   await JournalMachine.prototype.restore.call(machine, first.applied, first.snapshot().content());
@@ -219,6 +219,11 @@ test.each(SEEDS)('a restarted applier follows its log and snapshots, seed %i', a
     },
   );
   assert.equal(applier.lacksState, start < base.last.index);
+  if (!applier.lacksState)
+    assert.deepEqual(applier.metaAt({ term: 1, index: 99 }), {
+      ...history.metaAt(start),
+      last: { term: 1, index: 99 },
+    });
 
   for (let step = 0; applied < entries.length; step++) {
     assert.ok(step < 3000, `the applier has stopped at ${applied}`);

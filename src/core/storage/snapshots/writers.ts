@@ -1,6 +1,7 @@
 // Snapshot file writers, for the local state machine's content and for a peer's raw bytes. Both write under a temporary
 // name and sync periodically, so that the log's syncs never wait behind gigabytes of dirty pages.
 
+import { BackgroundStep } from '../../base/background-step.ts';
 import type { SnapshotMeta } from '../../raft/types.ts';
 import { ByteWriter, WireError } from '../../wire/bytes.ts';
 import type { DiskFile } from '../disk.ts';
@@ -34,6 +35,7 @@ export interface SnapshotTarget {
 class SyncedFile {
   readonly #file: DiskFile;
   readonly #target: SnapshotTarget;
+  readonly #syncs = new BackgroundStep();
   #offset: number;
   #unsynced = 0;
   /** The bytes written since the last check of the disk's free space. */
@@ -59,7 +61,7 @@ class SyncedFile {
     this.#unsynced += bytes.length;
     if (this.#unsynced < SYNC_EVERY_BYTES) return;
     this.#unsynced = 0;
-    await this.#file.sync();
+    await this.#syncs.start(() => this.#file.sync());
   }
 
   /** Throws FULL if the write would use the space that is reserved for the log. */
@@ -71,12 +73,15 @@ class SyncedFile {
   }
 
   async sync(): Promise<void> {
+    await this.#syncs.finished();
     await this.#file.sync();
   }
 
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    // A file that is closed without sync() is removed, or rewritten when its transfer resumes.
+    await this.#syncs.finished().catch(() => {});
     await this.#file.close();
   }
 }

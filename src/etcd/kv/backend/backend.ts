@@ -120,7 +120,7 @@ export interface Backend extends View {
 export interface Replacement {
   /** Copies `key` and `value`, so the caller may reuse their bytes. */
   put(table: Table, key: Uint8Array, value: Uint8Array): void;
-  /** Gives the backend time to write; call it about once per megabyte. */
+  /** Gives the backend time to write; call it about once per megabyte. A failed write may reject a later call instead. */
   drain(): Promise<void>;
   /**
    * Switches to the new contents atomically and durably. Until then the old contents may be read and written, and they

@@ -151,7 +151,7 @@ import { systemDatabaseHost } from ${url('./system-host.ts')};
 const backend = new LmdbBackend(systemDatabaseHost, process.argv[1], { flushIntervalMs: 1e6 });
 const replacement = await backend.replace();
 for (let i = 0; i < 100; i++) replacement.put(1, Uint8Array.of(2, i), new Uint8Array(100_000));
-const failure = await replacement.drain().catch(error => error);
+const failure = await replacement.drain().then(() => replacement.drain()).catch(error => error);
 console.log(failure.name, failure.diskProblem, failure.message);
 await replacement.abandon();
 await backend.close();

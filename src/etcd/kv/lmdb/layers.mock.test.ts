@@ -3,7 +3,7 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Table, type View } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
 import { LmdbBackend } from './backend.ts';
@@ -192,6 +192,37 @@ describe('while changes wait for the disk', () => {
     expect(checkPages).toHaveBeenCalledOnce();
     expect(contentOf(backend)).toEqual(['new=content']);
   });
+
+  test('a large new content is complete, although it is written and synced while it arrives', async () => {
+    const replacement = await backend.replace();
+    const value = new Uint8Array(1000);
+    for (let i = 0; i < 40_000; i++) {
+      replacement.put(Table.LIVE, encoder.encode(`key-${100_000 + i}`), value.fill(i));
+      if (i % 1000 === 0) await replacement.drain();
+    }
+    await replacement.finish({ term: 2, index: 9 });
+    const cursor = backend.scan(Table.LIVE, EMPTY, null);
+    let count = 0;
+    while (cursor.next() && cursor.value[999] === count % 256) count++;
+    cursor.close();
+    expect(count).toBe(40_000);
+  });
+
+  test.each(['writeStaged', 'sync'] as const)(
+    'the old content stays if %s() has failed while the new one arrived',
+    async step => {
+      const twin = new Twin();
+      twin.change(0);
+      const replacement = await backend.replace();
+      const spy = vi.spyOn(LmdbEnvironment.prototype, step).mockRejectedValueOnce(new Error('EIO'));
+      onTestFinished(() => spy.mockRestore());
+      replacement.put(Table.LIVE, encoder.encode('new'), new Uint8Array(33 * 1024 * 1024));
+      await replacement.drain();
+      await expect(replacement.finish({ term: 2, index: 9 })).rejects.toThrow('not be written');
+      expect(readdirSync(path)).toEqual(['state-1']);
+      expect(contentOf(backend)).toEqual(twin.sorted());
+    },
+  );
 
   test('what waits belongs to the old content, and goes with it', async () => {
     const twin = new Twin();

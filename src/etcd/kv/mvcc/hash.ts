@@ -15,6 +15,11 @@ import {
 } from './record.ts';
 import type { StoreState } from './store-state.ts';
 
+/** From this length on, it is faster to copy bytes to a place where they can be read as whole words. */
+const COPIED_BYTES_MIN = 128;
+const COPY = new Uint8Array(8192);
+const COPY_WORDS = new DataView(COPY.buffer);
+
 export interface HashResult {
   readonly hash: number;
   readonly compactRevision: number;
@@ -104,15 +109,31 @@ function hashRecord(revision: Revision, record: LogRecord): number {
 /** MurmurHash3's 32-bit function (Austin Appleby, public domain): quick, and spreads well. */
 export function hashBytes(bytes: Uint8Array, seed: number): number {
   const end = bytes.length & ~3;
-  let hash = seed;
-  for (let i = 0; i < end; i += 4) {
-    const word = bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
-    hash = mix(hash, word);
-  }
+  let hash = end < COPIED_BYTES_MIN ? mixInPlace(bytes, end, seed) : mixCopies(bytes, end, seed);
   let tail = 0;
   for (let i = bytes.length - 1; i >= end; i--) tail = (tail << 8) | bytes[i]!;
   if (end < bytes.length) hash = mix(hash, tail);
   return finish(hash ^ bytes.length);
+}
+
+function mixInPlace(bytes: Uint8Array, end: number, seed: number): number {
+  let hash = seed | 0;
+  for (let i = 0; i < end; i += 4) {
+    const word = bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
+    hash = mix(hash, word);
+  }
+  return hash;
+}
+
+function mixCopies(bytes: Uint8Array, end: number, seed: number): number {
+  const words = COPY_WORDS;
+  let hash = seed | 0;
+  for (let at = 0; at < end; at += COPY.length) {
+    COPY.set(bytes.length <= COPY.length ? bytes : bytes.subarray(at, at + COPY.length));
+    const count = Math.min(end - at, COPY.length);
+    for (let i = 0; i < count; i += 4) hash = mix(hash, words.getInt32(i, true));
+  }
+  return hash;
 }
 
 function mix(hash: number, word: number): number {

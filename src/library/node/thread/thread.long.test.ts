@@ -25,6 +25,8 @@ class Threads extends NodeCluster {
   areBusy = false;
   /** The threads stand still. */
   areStuck = false;
+  /** The node's id for each status that a thread has published. */
+  readonly statusUpdates: number[] = [];
 
   standStill(): void {
     this.#unheard = [];
@@ -42,7 +44,10 @@ class Threads extends NodeCluster {
       toWorker: hear => (this.areStuck ? undefined : later(hear)),
       toService: hear => (this.#unheard === null ? later(hear) : void this.#unheard.push(hear)),
       answersQueries: () => !this.areBusy,
-      publishesStatus: () => !this.areStuck,
+      publishesStatus: () => {
+        this.statusUpdates.push(options.id);
+        return !this.areStuck;
+      },
     });
   }
 }
@@ -77,6 +82,20 @@ test('a node with its replica in another thread does all that others do', async 
   expect(leader.health()).toEqual({ isLive: true, isReady: true, problem: null });
   await cluster.close();
   expect(leader.isLeader).toBe(false);
+});
+
+test("a follower's thread wakes for its status less often than a leader's, until it leads", async () => {
+  const { cluster, leader, others } = await founded(1, 2, 3);
+  const updatesIn60Ms = async (node: Node) => {
+    cluster.statusUpdates.length = 0;
+    await cluster.clock.advance(60);
+    return cluster.statusUpdates.filter(id => id === node.id).length;
+  };
+  await cluster.clock.advance(100);
+  expect([await updatesIn60Ms(leader), await updatesIn60Ms(others[0]!)]).toEqual([15, 5]);
+  leader.driver.kill();
+  await cluster.clock.until(() => others.some(node => node.isLeader));
+  expect(await updatesIn60Ms(others.find(node => node.isLeader)!)).toBeGreaterThanOrEqual(15);
 });
 
 test('the state comes back from a snapshot and the log, without a command that broke it', async () => {

@@ -1,11 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { pageTables } from '../../../../test/support/page-tables.ts';
-import { applyPageCommand, encodePageCommand, PageReply } from './page-command.ts';
+import { applyPageCommand, encodePageCommand, PageCommands, PageReply } from './page-command.ts';
 import { type StoredPart, writePart } from './page-parts.ts';
 import type { Page } from './page-tables.ts';
 
 const END = { format: 2, pageSize: 0, pageCount: 0, untidy: 0 };
+const ROW_IDS = 'SELECT rowid, batch FROM kontiki_run_pages ORDER BY rowid';
 const NUMBERS = [0, 1, -1, 2 ** 31, Number.MAX_SAFE_INTEGER, -Number.MAX_SAFE_INTEGER];
 
 function commandOf(sequence: number, pages: Page[], stored = new Map<number, Uint8Array>()) {
@@ -13,7 +14,7 @@ function commandOf(sequence: number, pages: Page[], stored = new Map<number, Uin
   return encodePageCommand({ epoch: 0, sequence }, part, number => stored.get(number));
 }
 
-test('a command has the effect of its part, with rows of any number, length and alignment', () => {
+test('a command has the effect of its part, with any rows, whenever they are stored', () => {
   // Few values, so that a row has much in common with the one that it replaces.
   const byte = fc.integer({ min: 0, max: 9 }).map(n => (n === 0 ? 255 : 1));
   const bytes = fc
@@ -22,30 +23,37 @@ test('a command has the effect of its part, with rows of any number, length and 
   const pages = fc.uniqueArray(fc.tuple(fc.constantFrom(...NUMBERS), bytes), {
     selector: ([number]) => number,
   });
-  const parts = fc.array(fc.record({ pages, isLast: fc.boolean() }), { maxLength: 8 });
+  const often = fc.nat(3).map(n => n > 0);
+  const flags = { isLast: often, isTidy: often, holds: often, onlyPatches: fc.boolean() };
+  const parts = fc.array(fc.record({ pages, ...flags }), { maxLength: 12, size: 'max' });
   fc.assert(
     fc.property(parts, all => {
       using direct = pageTables();
       using drafted = pageTables();
       const stored = new Map<number, Uint8Array>();
       let [batch, isStaged] = [1, false];
-      for (const [i, { pages, isLast }] of all.entries()) {
+      const commands = new PageCommands(direct);
+      for (const [i, { isLast, isTidy, holds, onlyPatches, ...drawn }] of all.entries()) {
         isStaged ||= !isLast;
-        const part: StoredPart = { batch, pages, isStaged, end: isLast ? END : null };
+        const pages = drawn.pages.filter(([number]) => !onlyPatches || stored.has(number));
+        const end = isLast ? { ...END, pageCount: i, untidy: isTidy ? 0 : 1 } : null;
+        const part: StoredPart = { batch, pages, isStaged, end };
         const position = { epoch: 0, sequence: i + 1 };
-        applyPageCommand(
-          direct,
-          encodePageCommand(position, part, n => stored.get(n)),
-        );
+        const command = encodePageCommand(position, part, n => stored.get(n));
+        commands.apply(command);
+        expect(commands.apply(command)).toBe(PageReply.applied);
+        if (!holds) commands.store();
         writePart(drafted, part);
         for (const [number, bytes] of pages) stored.set(number, bytes);
         if (isLast) [batch, isStaged] = [batch + 1, false];
       }
+      commands.store();
       expect(direct.rows()).toEqual(drafted.rows());
+      expect(direct.all(ROW_IDS)).toEqual(drafted.all(ROW_IDS));
       expect(direct.rows().flat()).not.toContain(null);
       expect(direct.pointer()).toEqual({ ...drafted.pointer(), sequence: all.length });
     }),
-    { numRuns: 200 },
+    { numRuns: 100 },
   );
 });
 

@@ -8,7 +8,7 @@
 
 import { ByteReader, ByteWriter } from '../../../core/wire/bytes.ts';
 import { newestBytesOf, type Statements, type StoredPart, writePart } from './page-parts.ts';
-import { type Page, POINTER_TABLE } from './page-tables.ts';
+import { type Page, type PageRow, POINTER_TABLE } from './page-tables.ts';
 
 export const PAGE_COMMAND_FORMAT = 13;
 /** Must be committed before the first command. */
@@ -29,6 +29,7 @@ const PATCH = 2;
 const WORD_BYTES = 4;
 /** A shorter stretch of unchanged words does not end a run, so a patch is hardly ever larger than its row. */
 const GAP_WORDS = 2;
+const HELD_ROWS_MAX = 128;
 const READ_POSITION = `SELECT epoch, sequence FROM ${POINTER_TABLE}`;
 const ADVANCE = `UPDATE ${POINTER_TABLE} SET sequence = ?`;
 
@@ -57,19 +58,69 @@ export function encodePageCommand(
 
 /** Returns a PageReply. Throws if the command does not fit the tables. */
 export function applyPageCommand(sql: Statements, command: Uint8Array): number {
-  const reader = new ByteReader(command);
-  const [epoch, sequence] = [reader.varint(), reader.varint()];
-  const stored = sql.all<Position>(READ_POSITION)[0]!;
-  if (epoch !== stored.epoch) return PageReply.deposed;
-  if (sequence > stored.sequence + 1) return PageReply.early;
-  if (sequence > stored.sequence) {
-    writePart(sql, readPart(reader, sql));
-    sql.run(ADVANCE, sequence);
-  }
-  return PageReply.applied;
+  const commands = new PageCommands(sql);
+  const reply = commands.apply(command);
+  commands.store();
+  return reply;
 }
 
-function readPart(reader: ByteReader, sql: Statements): StoredPart {
+/**
+ * Keeps the effects of whole batches of patches in memory, so that one write of a row serves many commands. They add no row,
+ * so the tables and their row ids do not depend on the times of store().
+ */
+export class PageCommands {
+  readonly #sql: Statements;
+  readonly #rows = new Map<number, Omit<PageRow, 'number'>>();
+  /** The last command, unless the tables have it. */
+  #held: (Position & Pick<StoredPart, 'batch' | 'end'>) | null = null;
+
+  constructor(sql: Statements) {
+    this.#sql = sql;
+  }
+
+  /** As applyPageCommand(). Call store() before any other use of the tables. */
+  apply(command: Uint8Array): number {
+    const sql = this.#sql;
+    const reader = new ByteReader(command);
+    const [epoch, sequence] = [reader.varint(), reader.varint()];
+    const stored = this.#held ?? sql.all<Position>(READ_POSITION)[0]!;
+    if (epoch !== stored.epoch) return PageReply.deposed;
+    if (sequence > stored.sequence + 1) return PageReply.early;
+    if (sequence <= stored.sequence) return PageReply.applied;
+    let patches = 0;
+    const part = readPart(reader, number => {
+      patches += 1;
+      return this.#rows.get(number)?.bytes.slice() ?? newestBytesOf(sql, number);
+    });
+    const { batch, pages, isStaged, end } = part;
+    const mayHold = !isStaged && end?.untidy === 0 && patches === pages.length;
+    if (mayHold && this.#rows.size + patches <= HELD_ROWS_MAX) {
+      for (const [number, bytes] of pages) this.#rows.set(number, { batch, bytes });
+      this.#held = { epoch, sequence, batch, end };
+    } else {
+      this.store();
+      writePart(sql, part);
+      sql.run(ADVANCE, sequence);
+    }
+    return PageReply.applied;
+  }
+
+  store(): void {
+    const [sql, held] = [this.#sql, this.#held];
+    if (held === null) return;
+    for (const [number, { batch, bytes }] of this.#rows)
+      writePart(sql, { batch, pages: [[number, bytes]], isStaged: false, end: null });
+    writePart(sql, { ...held, pages: [], isStaged: false });
+    sql.run(ADVANCE, held.sequence);
+    this.#rows.clear();
+    this.#held = null;
+  }
+}
+
+function readPart(
+  reader: ByteReader,
+  storedBytesOf: (number: number) => Uint8Array | undefined,
+): StoredPart {
   const next = () => reader.varint();
   const [batch, flags] = [next(), next()];
   const end =
@@ -79,7 +130,7 @@ function readPart(reader: ByteReader, sql: Statements): StoredPart {
     const rowFlags = reader.u8();
     const [number, length] = [rowFlags & NEGATIVE ? -next() : next(), next()];
     if (rowFlags & PATCH) {
-      const stored = newestBytesOf(sql, number);
+      const stored = storedBytesOf(number);
       if (stored === undefined) throw new Error(`the row ${number} of a patch is missing`);
       pages.push([number, readPatch(reader, resized(stored, length))]);
     } else pages.push([number, reader.raw(length)]);

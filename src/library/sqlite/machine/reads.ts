@@ -63,7 +63,7 @@ export class Reads {
     const scan = ({ native }: Connection) => scanRows(native, cursor, share);
     try {
       if (!writes.isReaderCurrent) writes.dropDraft();
-      return writes.draft === null ? scan(this.#storage.writer) : this.#storage.read(scan);
+      return writes.draft === null ? scan(writes.connection()) : this.#storage.read(scan);
     } catch (error) {
       throw isLocalError(error) ? writes.fail(error) : error;
     }

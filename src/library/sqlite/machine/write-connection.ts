@@ -49,6 +49,8 @@ export class WriteConnection {
   /** Applies the commands since the last commit again. Null if one of them can't be repeated. */
   #repeats: (() => void)[] | null = [];
   #draftWaiters: (() => void)[] = [];
+  /** Writes what applied commands have left in memory. */
+  #deferred: (() => void) | null = null;
 
   constructor(storage: DatabaseStorage, failed: (error: unknown) => void) {
     this.#storage = storage;
@@ -87,8 +89,19 @@ export class WriteConnection {
     });
   }
 
+  /** Runs `run` without the deferred writes. `deferred` makes them before any other use of the connection. */
+  deferring<T>(run: () => T, deferred = this.#deferred): T {
+    this.#deferred = null;
+    try {
+      return run();
+    } finally {
+      this.#deferred = deferred;
+    }
+  }
+
   endBatch(records: RecordChanges): void {
-    this.own(() => this.state === 'applying' && this.#enter({ kind: 'applied' }));
+    const end = () => this.state === 'applying' && this.#enter({ kind: 'applied' });
+    this.deferring(() => this.own(end));
     for (const [name, value] of records) this.#records.set(name, value);
     const { isInMemory, writer } = this.#storage;
     // The records can wait for a draft, because the log has their commands.
@@ -212,6 +225,7 @@ export class WriteConnection {
   connection(): Connection {
     if (this.#state.kind === 'stopped') throw this.#state.error;
     this.#storage.activate();
+    if (this.#deferred !== null) this.deferring(this.#deferred, null);
     return this.#storage.writer;
   }
 

@@ -20,8 +20,11 @@ export function hedge<A>(
   const endAt = performance.now() + deadlineMs;
   return new Promise((resolve, reject) => {
     let isAnswered = false;
-    const askAfter = (ms: number) =>
-      systemClock.after(ms, () => void second.ask(endAt - performance.now()).then(heard, reject));
+    const ask = () => {
+      const leftMs = endAt - performance.now();
+      if (leftMs > 0) second.ask(leftMs).then(heard, reject);
+    };
+    const askAfter = (ms: number) => systemClock.after(ms, ask);
     const heard = (answer: A | Failure) => {
       if (isAnswered) return;
       if (answer instanceof Failure && answer.needsFailover) {

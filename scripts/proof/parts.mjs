@@ -16,6 +16,7 @@ const tsx = (...args) => [bin('tsx'), args];
 const platform = (name, ...args) => tsx(`test/platforms/${name}.ts`, ...args);
 const etcdTool = (name, ...args) => platform(`etcd-tools/${name}`, ...args);
 const sim = line => node('scripts/sim.mjs', ...line.split(' '), '--workers', '2');
+const mutation = target => node('test/verify/mutation/measure.ts', target);
 const vitest = (...args) => [bin('vitest'), ['run', ...args]];
 /** `--maxWorkers` would not override the setting that each project inherits. */
 const oneByOne = (...files) => vitest(...files, '--no-file-parallelism');
@@ -97,6 +98,11 @@ export const NIGHTLY_PARTS = {
       ...['1-129', '131-200'].map(range => etcdTool('differential', '--seeds', range)),
     ),
   },
+  'mutation-samples': {
+    'storage-mutants': step(60, mutation('storage')),
+    'driver-mutants': step(60, mutation('driver')),
+    'run-mutants': step(120, mutation('run')),
+  },
   'planted-bugs': {
     mutants: step(40, tsx('scripts/mutants.ts')),
     'verify-tests': step(120, ...testsOf('verify')),
@@ -108,7 +114,6 @@ export const NIGHTLY_PARTS = {
     ),
     'lab-mutants': step(60, tsx('test/verify/lab-kit/mutation/measure.ts')),
     'lab-service-mutants': step(20, tsx('test/verify/lab-kit/mutation/measure.ts', 'services')),
-    'storage-mutants': step(60, node('test/verify/mutation/measure.ts', 'storage')),
     coverage: step(60, tsx('scripts/sim-coverage.ts', '--seeds', '1-200')),
   },
 };
@@ -142,10 +147,7 @@ export function proofParts(isNight) {
         ...vitest('test/verify/fuzz'),
         { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },
       ]),
-      mutation: step(
-        120,
-        ...['core', 'library'].map(name => node('test/verify/mutation/measure.ts', name)),
-      ),
+      mutation: step(120, ...['core', 'library'].map(mutation)),
     },
     library: {
       'library-tests': step(120, ...testsOf('core', 'shared', 'library')),

@@ -27,8 +27,8 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     },
   },
   storage: {
-    sampleSize: 200,
-    shareMin: 0.61,
+    sampleSize: 400,
+    shareMin: 0.84,
     passesMs: [30, 300, 3000],
     parts: {
       // Without the two implementations of `Disk`: one is the tests' own tool, and a mutant of the other could harm real files.
@@ -46,7 +46,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   driver: {
     sampleSize: 1000,
-    shareMin: 0.75,
+    shareMin: 0.85,
     passesMs: [30, 300, 3000],
     parts: {
       driver: {
@@ -87,9 +87,8 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     },
   },
   run: {
-    sampleSize: 200,
-    // No sample has been measured yet.
-    shareMin: 0,
+    sampleSize: 150,
+    shareMin: 0.4,
     passesMs: [30, 300, 3000],
     parts: {
       // Without the code that ends processes, removes files or opens sockets, whose mutants could do harm.

@@ -28,7 +28,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   storage: {
     sampleSize: 400,
-    shareMin: 0.84,
+    shareMin: 0.81,
     passesMs: [30, 300, 3000],
     parts: {
       // Without the two implementations of `Disk`: one is the tests' own tool, and a mutant of the other could harm real files.

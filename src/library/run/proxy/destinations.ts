@@ -15,6 +15,8 @@ export const LAUNCHER_CONNECT_MS = 3000;
 export class Destinations {
   readonly #peerSockets: SocketLayer | null;
   readonly #sources: SourceAddresses;
+  /** New names would be hashed again for each request. */
+  readonly #last = new WeakMap<Sender, { route: LocalRoute; destination: Destination }>();
 
   /** @param peerSockets Null if the peers have no encryption. */
   constructor(peerSockets: SocketLayer | null, sources = new SourceAddresses()) {
@@ -22,8 +24,17 @@ export class Destinations {
     this.#sources = sources;
   }
 
-  /** Only a client on loopback reaches the application from loopback. */
+  /** @param arrival The local address of the sender's connection. */
   application(route: LocalRoute, sender: Sender, arrival: string): Destination {
+    const last = this.#last.get(sender);
+    if (last?.route === route) return last.destination;
+    const destination = this.#toApplication(route, sender, arrival);
+    this.#last.set(sender, { route, destination });
+    return destination;
+  }
+
+  /** Only a client on loopback reaches the application from loopback. */
+  #toApplication(route: LocalRoute, sender: Sender, arrival: string): Destination {
     const { key, port } = route;
     const isLocal = isLoopback(sender.address);
     const dial = (ready: () => void) => {
@@ -36,7 +47,8 @@ export class Destinations {
       return socket.connect({ host, port, localAddress }, ready);
     };
     const from = isLocal ? 'local' : `${sender.isPrivate} ${arrival}`;
-    return { name: `${key} ${port} ${from}`, isApplication: true, dial };
+    const name = `${key} ${port} ${from}`;
+    return { name, ownName: `${name} ${sender.id}`, isApplication: true, dial };
   }
 
   launcher({ node, host, port, peerHost }: LauncherPort): Destination {
@@ -50,7 +62,8 @@ export class Destinations {
             .setNoDelay(true)
             .setKeepAlive(true, KEEP_ALIVE_MS)
             .connect({ host, port, lookup: lookupFor(target) }, ready);
-    return { name: `${host} ${port} ${isSecure}`, isApplication: false, dial };
+    const name = `${host} ${port} ${isSecure}`;
+    return { name, ownName: name, isApplication: false, dial };
   }
 
   /** Resolves to the reason why no connection to that launcher can be made, or to null. */

@@ -12,6 +12,8 @@ const TIME_WAIT = { ms: 60_000, countMax: 5000 };
 export interface Destination {
   /** Connections of the same name are interchangeable. */
   readonly name: string;
+  /** The name of those that belong to this client's connection. */
+  readonly ownName: string;
   readonly isApplication: boolean;
   dial(ready: () => void): Socket;
 }
@@ -86,15 +88,13 @@ export class Upstreams {
   }
 
   /**
-   * @param owner Identifies the client's connection.
-   * @param isOwned Leaves the connection to that owner from now on. An application that leaves a body unread, sends one
+   * @param isOwned Leaves the connection to its client from now on. An application that leaves a body unread, sends one
    * in answer to HEAD, or fails after its answer would otherwise harm another client's request.
    */
-  take(destination: Destination, owner: string, isOwned: boolean): Upstream {
-    const { name, isApplication } = destination;
-    const ownKey = isApplication ? `${name} ${owner}` : name;
-    const upstream = this.#reuse(ownKey) ?? this.#reuse(name) ?? this.#open(destination);
-    if (isOwned) upstream.key = ownKey;
+  take(destination: Destination, isOwned: boolean): Upstream {
+    const { name, ownName } = destination;
+    const upstream = this.#reuse(ownName) ?? this.#reuse(name) ?? this.#open(destination);
+    if (isOwned) upstream.key = ownName;
     return upstream;
   }
 

@@ -94,8 +94,9 @@ export class WalReader implements Changes {
   }
 
   get hasChanges(): boolean {
-    const { salt, frames } = this.#checkedPosition();
-    return frames > (salt === this.#salt ? this.#framesRead : 0) || !this.#unsent.isEmpty;
+    const hasNew = ({ salt, frames }: WalPosition) =>
+      frames > (salt === this.#salt ? this.#framesRead : 0);
+    return hasNew(this.#position()) || hasNew(this.#checkedPosition()) || !this.#unsent.isEmpty;
   }
 
   /** A process that has lost its locks. While there is one, the read transaction stays, and the WAL grows. */
@@ -124,7 +125,7 @@ export class WalReader implements Changes {
 
   /** Rule 25: fixes the end of the next batch, and returns a string that identifies it. */
   mark(): string {
-    this.#mark = this.#checkedPosition();
+    this.#mark = this.#position();
     return `${this.#mark.salt}/${this.#mark.frames}`;
   }
 
@@ -282,6 +283,12 @@ export class WalReader implements Changes {
       if (this.#framesRead < frames) await nextTurn();
       if (this.#failure !== null) throw this.#failure;
     }
+  }
+
+  /** Only for callers that lead to a batch, which checks the files before it reads them. */
+  #position(): WalPosition {
+    if (this.#failure !== null) throw this.#failure;
+    return readPosition(this.#descriptors[2]!);
   }
 
   /** Rule 9: throws, now and from then on, if the WAL no longer has all changes of the file. */

@@ -89,6 +89,8 @@ test('the second member is asked again while it has no leader', async () => {
     .mockResolvedValueOnce(new Failure(14, noLeader.text, true))
     .mockResolvedValue('read');
   expect(await hedge(new Promise(() => {}), { ask, won() {} }, 2)).toBe('read');
+  // The deadline has passed by then, and Node warns of a negative timeout.
+  expect(ask).toHaveBeenLastCalledWith(1);
 });
 
 test('a sign-in leaves time for another member, however long the deadline is', async () => {

@@ -20,11 +20,9 @@ export function hedge<A>(
   const endAt = performance.now() + deadlineMs;
   return new Promise((resolve, reject) => {
     let isAnswered = false;
-    const ask = () => {
-      const leftMs = endAt - performance.now();
-      if (leftMs > 0) second.ask(leftMs).then(heard, reject);
-    };
-    const askAfter = (ms: number) => systemClock.after(ms, ask);
+    const leftMs = () => Math.max(1, endAt - performance.now());
+    const askAfter = (ms: number) =>
+      systemClock.after(ms, () => void second.ask(leftMs()).then(heard, reject));
     const heard = (answer: A | Failure) => {
       if (isAnswered) return;
       if (answer instanceof Failure && answer.needsFailover) {

@@ -69,13 +69,18 @@ test.each<[string, (path: string) => void]>([
 ])(
   'rule 9: it fails once the file is %s, also just after the WAL has begun again',
   async (text, change) => {
-    const { path, db, reader, take } = await followed();
-    db.exec('INSERT INTO t VALUES (1)');
-    await reader.checkpoint();
-    db.exec('INSERT INTO t VALUES (2)');
-    change(path);
-    expect(() => reader.hasChanges).toThrow(text);
-    await expect(take()).rejects.toThrow(text);
+    for (const isTaken of [false, true]) {
+      const { path, db, reader, take } = await followed();
+      db.exec('INSERT INTO t VALUES (1)');
+      await reader.checkpoint();
+      db.exec('INSERT INTO t VALUES (2)');
+      if (isTaken) await take();
+      change(path);
+      // Either way, no answer passes.
+      if (isTaken) expect(() => reader.hasChanges).toThrow(text);
+      else expect(reader.hasChanges).toBe(true);
+      await expect(take()).rejects.toThrow(text);
+    }
   },
 );
 

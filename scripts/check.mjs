@@ -30,7 +30,12 @@ const STATIC_CHECKS = [
 
 const LONG_TESTS = ['long tests', bin('vitest'), ['run', '--project', 'long', '--project', 'mock']];
 
-const WAITING_TESTS = ['tests that mostly wait', bin('vitest'), ['run', '--project', 'waiting']];
+/** One at a time, they last about as long as the long tests, and use the time in which those leave a core idle. */
+const WAITING_TESTS = [
+  'tests that mostly wait',
+  bin('vitest'),
+  ['run', '--project', 'waiting', '--no-file-parallelism'],
+];
 
 const ALONE_TESTS = ['tests that run alone', bin('vitest'), ['run', '--project', 'alone']];
 

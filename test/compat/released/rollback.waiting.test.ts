@@ -122,12 +122,13 @@ describe('from the last release', { timeout: 600_000 }, () => {
     await expect(service.start(older, 0, {})).rejects.toMatchObject({ code: 'STORAGE_VERSION' });
   });
 
-  test('seven instances without a store, guests among them, keep their state', async () => {
-    await using service = await Service.of(7, await instanceStarter(7));
-    await service.updateRollBackAndFinish();
-  });
+  if (IS_PROOF)
+    test('seven instances without a store, guests among them, keep their state', async () => {
+      await using service = await Service.of(7, await instanceStarter(7));
+      await service.updateRollBackAndFinish();
+    });
 
-  // In CI, the test before has the instances, and the next one the store.
+  // In CI, instance-defaults.waiting.test.ts rolls such instances back.
   if (IS_PROOF)
     test('instances with a store keep their state', async () => {
       await using service = await Service.of(3, await instanceStarter(3, 'shared'));

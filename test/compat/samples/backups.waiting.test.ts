@@ -8,6 +8,7 @@ import { systemServerHost } from '../../../src/etcd/server/system-host.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { CATALOGS } from '../../../src/library/node/backups/catalog.ts';
 import { ProcessCluster } from '../../support/processes.ts';
+import { endsInCi } from '../../support/proof.ts';
 import { readState, startInstance } from '../../support/stored/library-backups.ts';
 import { Ledger } from '../../support/stored/library-data.ts';
 import { expectedOf, RELEASES_WITH_BACKUPS, Sample } from '../../support/stored/samples.ts';
@@ -115,7 +116,8 @@ describe('with a lineage', { timeout: 90_000 }, () => {
 });
 
 describe.each(RELEASES_WITH_BACKUPS)('of %s', { timeout: 90_000 }, release => {
-  test('an empty server restores the scheduled backup', () => restoreServer(release));
+  if (endsInCi(RELEASES_WITH_BACKUPS).includes(release))
+    test('an empty server restores the scheduled backup', () => restoreServer(release));
 
   test('an empty node restores the backup', () => restoreNode(release));
 

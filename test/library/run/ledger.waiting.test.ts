@@ -178,8 +178,9 @@ describe('a ledger under kontiki run', { timeout: IS_PROOF ? 1_800_000 : 300_000
     },
   );
 
-  test('is not without the gate', async () => {
-    const env = { NODE_OPTIONS: `--import ${join(import.meta.dirname, 'without-gate.mjs')}` };
-    expect(await verdictAfter(['a partition'], { ...GOOD, env }, 'folder')).toBe('illegal');
-  });
+  if (IS_PROOF)
+    test('is not without the gate', async () => {
+      const env = { NODE_OPTIONS: `--import ${join(import.meta.dirname, 'without-gate.mjs')}` };
+      expect(await verdictAfter(['a partition'], { ...GOOD, env }, 'folder')).toBe('illegal');
+    });
 });

@@ -331,7 +331,7 @@ while True: connect().close()`;
     expect(reader.walBytes).toBe(0);
     const overwrite = `require('node:fs').copyFileSync(${JSON.stringify(other)}, process.argv[1])`;
     await execute(path, `db.exec('INSERT INTO t VALUES (2, 2)'); ${overwrite}`);
-    expect(() => reader.hasChanges).toThrow('was overwritten');
+    await expect(Array.fromAsync(reader.take())).rejects.toThrow('was overwritten');
   });
 
   test.each(['the check of its time', 'SQLite, after that check', 'SQLite alone'])(

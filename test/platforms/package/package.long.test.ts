@@ -24,6 +24,7 @@ import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { samplesOf } from '../../compat/docs/pages.ts';
 import { freePorts } from '../../support/process-ports.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '../../..');
@@ -313,13 +314,14 @@ test('its types serve strict TypeScript, from every entry point', {
   expect([stdout, stderr]).toEqual(['', '']);
 });
 
-test('publint and "Are the types wrong?" find no fault in it', { timeout: 120_000 }, async () => {
-  const { stdout } = await run(process.execPath, [
-    join(root, 'scripts/package/faults.mjs'),
-    tarball,
-  ]);
-  expect(stdout).toBe('');
-});
+if (IS_PROOF)
+  test('publint and "Are the types wrong?" find no fault in it', { timeout: 120_000 }, async () => {
+    const { stdout } = await run(process.execPath, [
+      join(root, 'scripts/package/faults.mjs'),
+      tarball,
+    ]);
+    expect(stdout).toBe('');
+  });
 
 test("where the database's binary does not load, the library keeps data and the server says why it can't", async () => {
   const [port] = await freePorts(1);

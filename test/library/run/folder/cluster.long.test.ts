@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from 'vitest';
 import { Authority, hasOpenssl } from '../../../support/certificates.ts';
+import { IS_PROOF } from '../../../support/proof.ts';
 import { kontiki, Launchers, type Member, type Start, until } from '../launchers.ts';
 
 const dirOf = ({ folder }: Member) => join(folder, 'app');
@@ -84,41 +85,42 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     expect(await state()).toEqual(right);
   });
 
-  test.runIf(hasOpenssl())(
-    'grows from one node with certificates, and keeps the folder on a new member alone',
-    async () => {
-      await using cluster = await Launchers.create(3, withDir);
-      const [first, ...added] = cluster.members as [Member, Member, Member];
-      const authority = new Authority(cluster.folder);
-      const { certFile, keyFile } = authority.issue('member', ['127.0.0.1']);
-      const among = (...members: Member[]): Start => ({
-        env: {
-          ...{ KONTIKI_PEER_CERT_FILE: certFile, KONTIKI_PEER_KEY_FILE: keyFile },
-          KONTIKI_PEER_TRUSTED_CA_FILE: authority.certFile,
-          KONTIKI_PEERS: members.map(({ name }) => name).join(),
-        },
-      });
-      // More than the log keeps, so the new members need a snapshot.
-      const large = randomBytes(15_000_000).toString('hex');
-      put(dirOf(first), { large });
-      await first.start(among(first)).ready();
-      await first.call('add', 'a');
-      for (const member of added) member.start(among(...cluster.members));
-      await first.stop();
-      first.start(among(...cluster.members));
-      await Promise.all(cluster.members.map(member => member.ready()));
-      await inApplication(added[0], `fs.writeFileSync(at('new'), 'new')`);
-      expect(added[0].log).toContain("received the leader's snapshot");
+  if (IS_PROOF)
+    test.runIf(hasOpenssl())(
+      'grows from one node with certificates, and keeps the folder on a new member alone',
+      async () => {
+        await using cluster = await Launchers.create(3, withDir);
+        const [first, ...added] = cluster.members as [Member, Member, Member];
+        const authority = new Authority(cluster.folder);
+        const { certFile, keyFile } = authority.issue('member', ['127.0.0.1']);
+        const among = (...members: Member[]): Start => ({
+          env: {
+            ...{ KONTIKI_PEER_CERT_FILE: certFile, KONTIKI_PEER_KEY_FILE: keyFile },
+            KONTIKI_PEER_TRUSTED_CA_FILE: authority.certFile,
+            KONTIKI_PEERS: members.map(({ name }) => name).join(),
+          },
+        });
+        // More than the log keeps, so the new members need a snapshot.
+        const large = randomBytes(15_000_000).toString('hex');
+        put(dirOf(first), { large });
+        await first.start(among(first)).ready();
+        await first.call('add', 'a');
+        for (const member of added) member.start(among(...cluster.members));
+        await first.stop();
+        first.start(among(...cluster.members));
+        await Promise.all(cluster.members.map(member => member.ready()));
+        await inApplication(added[0], `fs.writeFileSync(at('new'), 'new')`);
+        expect(added[0].log).toContain("received the leader's snapshot");
 
-      const [last] = added;
-      const shrunk = await last.admin(['member', 'scale-down', '--keep', last.name]);
-      expect(shrunk).toMatchObject({ code: 0 });
-      await Promise.all(cluster.others(last).map(member => member.stop()));
-      expect([await last.call('get', 'a'), await read(last, 'new')]).toEqual([1, 'new']);
-      await last.stop();
-      expect(fs.readFileSync(join(dirOf(last), 'large'), 'utf8') === large).toBe(true);
-    },
-  );
+        const [last] = added;
+        const shrunk = await last.admin(['member', 'scale-down', '--keep', last.name]);
+        expect(shrunk).toMatchObject({ code: 0 });
+        await Promise.all(cluster.others(last).map(member => member.stop()));
+        expect([await last.call('get', 'a'), await read(last, 'new')]).toEqual([1, 'new']);
+        await last.stop();
+        expect(fs.readFileSync(join(dirOf(last), 'large'), 'utf8') === large).toBe(true);
+      },
+    );
 
   test('rule 29: a cluster with a single file gains the folder of the node that the operator names', async () => {
     await using cluster = await Launchers.start(3, () => ({ dataDir: null }));

@@ -46,7 +46,7 @@ export type SinkName = keyof typeof SINK_CALLS;
 type Sink = ProposalSink & ReadSink;
 type AnyCall = (...args: unknown[]) => unknown;
 /** The arguments of `applied()`; null for `ready()`. */
-export type Reply = readonly [result: unknown, index: LogIndex, term: Term] | null;
+type Reply = readonly [result: unknown, index: LogIndex, term: Term] | null;
 
 export type ForwardedCalls = ReturnType<typeof plainCalls> &
   Record<SinkName, (...args: unknown[]) => Promise<Reply>>;

@@ -54,10 +54,7 @@ export async function openWithThread<M extends AnyStateMachine>(
     const Server = state === null ? MachineServer : DurableMachineServer;
     const server = new Server(typed, clock, rpc, {
       applying: entries => replica!.applying(entries),
-      applied: (...batch) => {
-        events.applied(...batch);
-        replica!.directAnswers.applied(...batch);
-      },
+      applied: (...batch) => events.applied(...batch),
     });
     const declared = named?.declares && { peers: peerList(options.peers, id), ...named.words };
     const settings = { id, clock, log, electionMs, requestTimeoutMs, declared };

@@ -27,7 +27,6 @@ import type {
   ServiceControl,
 } from '../../../core/replica/replica.ts';
 import type { ReplicaCalls, ReplicaNotifications, ReplicaThread } from './calls.ts';
-import { DirectAnswers } from './direct-answers.ts';
 import { forwardDriverCalls, type Sender } from './forwarded.ts';
 import { LogProxy } from './log-proxy.ts';
 import type { MachineServer } from './machine-server.ts';
@@ -55,7 +54,6 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   readonly closed = this.#closed.promise;
   readonly members: MemberCalls;
   readonly declared: DeclaredMembership | undefined;
-  readonly directAnswers: DirectAnswers;
   readonly #log: LogProxy;
   /** Empty once the thread has ended, or while it does not answer. */
   readonly statuses: NodeReplica['statuses'] = {
@@ -103,7 +101,6 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     this.#rpc = thread.rpc;
     this.#events = events;
     this.#options = options;
-    this.directAnswers = new DirectAnswers(options.clock);
     this.driver = Object.assign(this, forwardDriverCalls(this.#sender()));
     this.#watchdog = new Watchdog(options.clock, thread.status, options.electionMs, {
       silent: now => this.#rpc.failOverdue(now, silentError),
@@ -133,11 +130,8 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   report(): NodeReport {
     const { isSilent } = this.#watchdog;
     this.#lastReport = this.#query('report') ?? this.#lastReport;
-    if (this.#lastReport === null)
-      throw new KontikiError('STOPPED', 'not-applied', 'the node has not started.');
-    const { raft } = this.#lastReport;
-    const appliedIndex = Math.max(raft.appliedIndex, this.directAnswers.aheadIndex);
-    return { ...this.#lastReport, raft: { ...raft, appliedIndex }, isSilent };
+    if (this.#lastReport !== null) return { ...this.#lastReport, isSilent };
+    throw new KontikiError('STOPPED', 'not-applied', 'the node has not started.');
   }
 
   keepAnswers(text: string): void {
@@ -213,17 +207,10 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     const { clock, requestTimeoutMs } = this.#options;
     return {
       refusal: () => (this.#isOver ? endedError(this.#error, 'not-applied') : null),
-      send: (name, args, outcome, timeoutMs = requestTimeoutMs) => {
-        const reply =
-          outcome === undefined
-            ? this.#rpc.call(name, ...args)
-            : this.#rpc.callWithDeadline(
-                { until: clock.now() + timeoutMs, outcome },
-                name,
-                ...args,
-              );
-        return this.directAnswers.track(name, args, reply);
-      },
+      send: (name, args, outcome, timeoutMs = requestTimeoutMs) =>
+        outcome === undefined
+          ? this.#rpc.call(name, ...args)
+          : this.#rpc.callWithDeadline({ until: clock.now() + timeoutMs, outcome }, name, ...args),
     };
   }
 

@@ -121,21 +121,6 @@ describe('a leader whose service is blocked', () => {
 });
 
 describe('a node with `thread`', () => {
-  test('answers a write that it has applied, without waiting for its replica again', async () => {
-    const { run, resume, blocked, followers } = await withBlockedLeader();
-    resume();
-    const node = followers[0]!;
-    const before = node.inspector.appliedIndex();
-    // The threads of this node are separated as soon as it has applied the write.
-    vi.spyOn(blocked, 'has').mockImplementation(
-      id => id === node.id && node.inspector.appliedIndex() > before,
-    );
-    expect(await run(database(node).run(INSERT))).toMatchObject({ changes: 1 });
-    expect(node.inspector.appliedIndex()).toBeGreaterThan(before);
-    expect(node.report().raft.appliedIndex).toBe(node.inspector.appliedIndex());
-    vi.mocked(blocked.has).mockRestore();
-  });
-
   test('compacts its log only up to what the machine has flushed', async () => {
     const cluster = filesWithThread({ snapshotCount: 10, trailingEntries: 1 });
     const machine = bank();

@@ -16,6 +16,7 @@ import { printable } from '../terminal/table.ts';
 import { parsePort } from '../terminal/values.ts';
 import { type DataFlags, dataSettingsOf } from './data-settings.ts';
 import { ELECTION_MS_MIN, parseElectionTimeout } from './election-timeout.ts';
+import { freeBuffersInTime } from './free-buffers.ts';
 import { type LogFlags, runLogger } from './run-log.ts';
 import { runUnderInit } from './under-init.ts';
 
@@ -54,6 +55,7 @@ export function run(this: CliContext, flags: RunFlags, ...command: string[]): Pr
     const settings = settingsOf(flags, env);
     const logger = runLogger(this.process, flags, name => variable(env, name));
     tuneCollector(HEAP_GROWTH_PERCENT);
+    freeBuffersInTime();
     const location = flags.backup ?? variable(env, 'KONTIKI_BACKUP');
     const opened = location === undefined ? undefined : await openStore(location, env);
     const backups = opened && { ...BACKUPS, store: opened.store };

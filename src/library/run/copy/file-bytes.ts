@@ -17,6 +17,8 @@ import type { Steps } from './steps.ts';
 import { type Item, stamp } from './tree.ts';
 
 const OWN_MODE = 0o600;
+/** Holds a chunk of any file, within one step. */
+const OWN_CHUNK = Buffer.allocUnsafe(chunkPagesOf(1));
 
 export function createFile(at: Located): void {
   fs.closeSync(fs.openSync(at, 'wx', OWN_MODE));
@@ -45,14 +47,13 @@ export function* compareFile(root: string, item: Item, stored: StoredPages): Gen
   const entry = item.entry as FileEntry;
   const blocks = blocksOf(item.id, entry);
   const step = chunkPagesOf(entry.block);
-  const own = Buffer.allocUnsafe(Math.min(entry.size, step * entry.block));
   const file = openFile(root, item);
   try {
     for (let first = 1; first <= blocks.pageCount; first += step) {
       const at = (first - 1) * entry.block;
       const chunk = stored.blocks(blocks, first).subarray(0, entry.size - at);
-      const length = fs.readSync(file, own, 0, chunk.length, at);
-      if (!own.subarray(0, length).equals(chunk)) writeAt(file, chunk, at);
+      const length = fs.readSync(file, OWN_CHUNK, 0, chunk.length, at);
+      if (!OWN_CHUNK.subarray(0, length).equals(chunk)) writeAt(file, chunk, at);
       yield chunk.length;
     }
   } finally {

@@ -8,7 +8,7 @@ const isNight = process.argv.includes('--night');
 const parts = Object.entries({ ...proofParts(isNight), ...NIGHTLY_PARTS });
 const optional = ['platforms', ...Object.keys(NIGHTLY_PARTS)];
 const lineOf = ([name, steps]) =>
-  `${optional.includes(name) ? '*' : ' '} ${name.padEnd(14)}${Object.keys(steps).join(', ')}`;
+  `${optional.includes(name) ? '*' : ' '} ${name.padEnd(18)}${Object.keys(steps).join(', ')}`;
 const USAGE = `npm run proof -- [PART or STEP ...] [--night]
 Runs the checks that are too long for CI: the named ones, or all parts without a star.
   --night  include the parts with a star, try all installers, and run seeds and faults for hours

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { databasesOf } from '../../../src/library/run/file/other-state.ts';
@@ -331,7 +332,7 @@ while True: connect().close()`;
     expect(reader.walBytes).toBe(0);
     const overwrite = `require('node:fs').copyFileSync(${JSON.stringify(other)}, process.argv[1])`;
     await execute(path, `db.exec('INSERT INTO t VALUES (2, 2)'); ${overwrite}`);
-    await expect(Array.fromAsync(reader.take())).rejects.toThrow('was overwritten');
+    await expect(Readable.from(reader.take()).toArray()).rejects.toThrow('was overwritten');
   });
 
   test.each(['the check of its time', 'SQLite, after that check', 'SQLite alone'])(

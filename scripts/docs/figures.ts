@@ -4,36 +4,34 @@ import { readFileSync } from 'node:fs';
 
 const SOURCE = 'bench/README.md';
 
+/** The README's rows, which the page on performance has too: their label, that in Chinese, and that in the source. */
+const HEADLINES = [
+  ['a page of ten queries, idle replicas', '十次查询的页面，副本空闲', 'without `thread`: page, without a scope'],
+  ['a page of ten queries, replicas 40 % busy', '十次查询的页面，副本 40 % 繁忙', 'without `thread`: page, without a scope, busy'],
+  ['a page, 40 % busy, with `thread` and `withRequest()`', '同上，使用 `thread` 和 `withRequest()`', 'page, in a scope, busy'],
+  ['one insert, idle replicas', '单条插入，副本空闲', 'without `thread`: insert, without a scope'],
+  ['a page over HTTP under `kontiki run`', '`kontiki run` 下的 HTTP 页面', 'a page of ten queries, µs'],
+  ['puts a second, 1,000 clients', '每秒写入次数，1,000 个客户端', 'puts a second, 1,000 clients'],
+  ["pause after the leader's process crashes", '领导者进程崩溃后的停顿', 'SIGKILL of the leader to the next write, ms'],
+] as const;
+
+const headlinesIn = (language: 0 | 1): Record<string, string> =>
+  Object.fromEntries(HEADLINES.map(row => [row[language], row[2]]));
+
 /** For each page, the labels of its rows, and of the rows of the source that they copy. */
 const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'README.md': {
-    'a page of ten queries': 'page, without a scope',
-    'the same through Drizzle, in `withRequest()`': 'page, Drizzle in a scope',
-    'one insert': 'insert, in a scope',
-    'a page over HTTP under `kontiki run`': 'a page of ten queries, µs',
-    'puts a second, 1,000 clients': 'puts a second, 1,000 clients',
-    "pause after the leader's process crashes": 'SIGKILL of the leader to the next write, ms',
-  },
-  'README.zh-CN.md': {
-    十次查询的页面: 'page, without a scope',
-    '十次查询的页面，使用 Drizzle 和 `withRequest()`': 'page, Drizzle in a scope',
-    单条插入: 'insert, in a scope',
-    '`kontiki run` 下的 HTTP 页面': 'a page of ten queries, µs',
-    '每秒写入次数，1,000 个客户端': 'puts a second, 1,000 clients',
-    领导者进程崩溃后的停顿: 'SIGKILL of the leader to the next write, ms',
-  },
+  'README.md': headlinesIn(0),
+  'README.zh-CN.md': headlinesIn(1),
   'docs/reference/performance.md': {
+    ...headlinesIn(0),
     'all requests': 'all requests, in a scope, busy',
-    'a page of ten queries': 'page, in a scope, busy',
     'one insert': 'insert, in a scope, busy',
     'a transaction of four statements': 'transaction, in a scope, busy',
     "Drizzle's transactions a second, on three nodes": 'transactions, 64 callers on three nodes',
     '[named commands](../guide/sqlite-commands.md) a second, at the leader': '64 callers',
     'operations a second in a workload like that of Kubernetes':
       'Kubernetes mix, operations a second',
-    'puts a second, 1,000 clients': 'puts a second, 1,000 clients',
     'puts a second, 1 client': 'puts a second, 1 client',
-    'time from killing the leader to the next put': 'SIGKILL of the leader to the next write, ms',
     'a put of 1 client': '1,000,000 keys: a put of 1 client, median ms',
     'a page of 500 keys at a past revision':
       '1,000,000 keys: a page of 500 at a past revision, median ms',
@@ -46,7 +44,7 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'the same in processes that have run 5,000 jobs':
       'the same after 5,000 jobs: median lateness, ms',
     'jobs stored a second with PostgreSQL, 64 callers': '64 callers: jobs a second',
-    "a web request's transaction on idle replicas": 'transaction, in a scope',
+    "a web request's transaction with `thread`, on idle replicas": 'transaction, in a scope',
     "a web request's insert without `thread`, 60 % busy":
       'without `thread`: insert, in a scope, 60 % busy',
     "a web request's insert with nodes 2 ms apart, without `thread`, 60 % busy":
@@ -58,14 +56,10 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "puts a second of 1 client, in a server's first five seconds":
       'puts a second, 1 client, first five seconds',
     "memory of the server's leader": 'resident memory of the leader after that, MB',
-    'a put of 1 client with 100,000 keys, 99th percentile':
-      '100,000 keys: a put of 1 client, 99th percentile',
     'the slowest page of a list of 100,000 keys': '100,000 keys: the slowest page, ms',
     'a new member catches up with a million keys':
       '1,000,000 keys: a new member catches up, seconds',
     'map writes a second, 1,024 in flight': 'map writes a second, 1,024 in flight',
-    'puts a second of 1 client, right after a failover':
-      'puts a second, 1 client, right after a failover',
     'one lock and its release, through `joinCluster()`': '`joined`: lock and release, ms',
     'median delay of 1,000 jobs, through `joinCluster()`':
       'through `joinCluster()` with PostgreSQL: first time, median, ms',
@@ -73,10 +67,6 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'jobs stored a second with PostgreSQL, 1 caller': '1 caller: jobs a second',
     "SQLite: the leader's process crashes": 'SQLite: the leader crashes',
     'SQLite: the leader freezes in a transaction': 'the leader freezes in a transaction',
-    "the server: the leader's process crashes": "server: from the leader's crash to the next put",
-    "etcd 3.4: the leader's process crashes":
-      "etcd 3.4.23: from the leader's crash to the next put",
-    'a page of one client': 'a page of ten queries, µs',
     'pages a second, 64 clients': 'a page of ten queries, 64 clients, a second',
     'an insert of one client': 'an insert, µs',
     'inserts a second, 64 clients': 'an insert, 64 clients, a second',
@@ -87,6 +77,7 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'idle replicas': 'all requests, in a scope',
     'idle replicas, without `thread`': 'without `thread`: all requests, in a scope',
     '40 % busy, without `withRequest()`': 'all requests, without a scope, busy',
+    '40 % busy, with the defaults': 'without `thread`: all requests, without a scope, busy',
     '60 % busy': 'all requests, in a scope, 60 % busy',
     '60 % busy, without `thread`': 'without `thread`: all requests, in a scope, 60 % busy',
   },

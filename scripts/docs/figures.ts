@@ -6,13 +6,33 @@ const SOURCE = 'bench/README.md';
 
 /** The README's rows, which the page on performance has too: their label, that in Chinese, and that in the source. */
 const HEADLINES = [
-  ['a page of ten queries, idle replicas', '十次查询的页面，副本空闲', 'without `thread`: page, without a scope'],
-  ['a page of ten queries, replicas 40 % busy', '十次查询的页面，副本 40 % 繁忙', 'without `thread`: page, without a scope, busy'],
-  ['a page, 40 % busy, with `thread` and `withRequest()`', '同上，使用 `thread` 和 `withRequest()`', 'page, in a scope, busy'],
+  [
+    'a page of ten queries, idle replicas',
+    '十次查询的页面，副本空闲',
+    'without `thread`: page, without a scope',
+  ],
+  [
+    'a page of ten queries, replicas 40 % busy',
+    '十次查询的页面，副本 40 % 繁忙',
+    'without `thread`: page, without a scope, busy',
+  ],
+  [
+    'a page, 40 % busy, with `thread` and `withRequest()`',
+    '同上，使用 `thread` 和 `withRequest()`',
+    'page, in a scope, busy',
+  ],
   ['one insert, idle replicas', '单条插入，副本空闲', 'without `thread`: insert, without a scope'],
-  ['a page over HTTP under `kontiki run`', '`kontiki run` 下的 HTTP 页面', 'a page of ten queries, µs'],
+  [
+    'a page over HTTP under `kontiki run`',
+    '`kontiki run` 下的 HTTP 页面',
+    'a page of ten queries, µs',
+  ],
   ['puts a second, 1,000 clients', '每秒写入次数，1,000 个客户端', 'puts a second, 1,000 clients'],
-  ["pause after the leader's process crashes", '领导者进程崩溃后的停顿', 'SIGKILL of the leader to the next write, ms'],
+  [
+    "pause after the leader's process crashes",
+    '领导者进程崩溃后的停顿',
+    'SIGKILL of the leader to the next write, ms',
+  ],
 ] as const;
 
 const headlinesIn = (language: 0 | 1): Record<string, string> =>

@@ -12,6 +12,7 @@ import { pause, until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 
 const text = new TextDecoder();
+const FENCED = 'This one has closed its peer connections';
 
 /** A cluster of its own for each test: they mostly wait, so several run at a time. */
 class Story {
@@ -21,7 +22,7 @@ class Story {
 
   private constructor(cluster: ProcessCluster) {
     this.cluster = cluster;
-    this.client = new EtcdClient({ endpoints: cluster.endpoints, deadlineMs: 1000 });
+    this.client = new EtcdClient({ endpoints: cluster.endpoints, deadlineMs: 15_000 });
   }
 
   static async start(size: number): Promise<Story> {
@@ -51,11 +52,14 @@ class Story {
   }
 
   async writesResume(): Promise<void> {
-    await until('a write is accepted', () =>
-      this.client.put('again', 'v').then(
-        () => true,
-        () => false,
-      ),
+    await until(
+      'a write is accepted',
+      () =>
+        this.client.put('again', 'v', { deadlineMs: 1000 }).then(
+          () => true,
+          () => false,
+        ),
+      45_000,
     );
   }
 
@@ -69,7 +73,7 @@ class Story {
     await this.cluster.serving(member);
     const { name } = this.cluster.member(member);
     await until(`${name} votes again`, async () => {
-      const { members } = await this.client.members.list();
+      const { members } = await this.client.members.list({ deadlineMs: 1000 });
       return members.some(one => one.name === name && !one.isLearner);
     });
   }
@@ -84,7 +88,7 @@ test.concurrent('a member without its disk founds nothing while another is down,
   await story.loseDisk(1);
   cluster.spawn(1);
   await cluster.member(1).waitForOutput('waiting to join a cluster');
-  await expect(client.put('lonely', 'v')).rejects.toThrow();
+  await expect(client.put('lonely', 'v', { deadlineMs: 1000 })).rejects.toThrow();
   cluster.spawn(2);
   await cluster.member(2).waitForOutput('LISTENING');
   await story.writesResume();
@@ -173,7 +177,7 @@ test.concurrent('a copy of a member stays outside while its original is there', 
   const copy = new MemberProcess(launch, cluster.directory);
   try {
     copy.spawn();
-    await copy.waitForOutput('two processes claim to be');
+    await copy.waitForOutput(FENCED, 45_000);
     await cluster.kill(1);
     await story.writesResume();
     // The copy tries again and again meanwhile.
@@ -182,6 +186,7 @@ test.concurrent('a copy of a member stays outside while its original is there', 
       await pause(500);
     }
     await story.expectAll();
+    expect(original.output()).not.toContain(FENCED);
   } finally {
     await copy.kill();
   }

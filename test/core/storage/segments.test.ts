@@ -8,7 +8,6 @@ import {
   batchBytes,
   beginBatch,
   readBatchHeader,
-  readBytes,
   readPayload,
   sealBatch,
 } from '../../../src/core/storage/log/batch.ts';
@@ -55,9 +54,7 @@ function batchesOn(disk: MemoryDisk, align: number): Batch[] {
       const header = readBatchHeader(file, at);
       if (header === null) break;
       const bytes = batchBytes(header.payloadBytes, align);
-      const reader = new ByteReader(
-        readPayload(readBytes(file), at, bytes, header, new Slab(1024))!,
-      );
+      const reader = new ByteReader(readPayload(file, at, bytes, header, new Slab(1024))!);
       const records: LogRecord[] = [];
       while (reader.remaining > 0) records.push(readRecord(reader));
       batches.push({ path, at, bytes, sequence: header.sequence, records });

@@ -9,7 +9,6 @@ import {
   beginBatch,
   isStamped,
   readBatchHeader,
-  readBytes,
   readPayload,
   sealBatch,
 } from './batch.ts';
@@ -35,7 +34,7 @@ test('a payload of any length comes back, and its size on disk is known before',
       expect(bytes.length % align).toBe(0);
       const header = readBatchHeader(bytes, 0)!;
       expect(header).toMatchObject({ ...LINK, payloadBytes: length });
-      const found = readPayload(readBytes(bytes), 0, bytes.length, header, slab)!;
+      const found = readPayload(bytes, 0, bytes.length, header, slab)!;
       expect(Buffer.compare(found, payload)).toBe(0);
       expect(isStamped(bytes, 0, bytes.length)).toBe(true);
     }),
@@ -56,12 +55,10 @@ test('any byte of the padding that is not zero is damage, however the memory is 
         moved.set(bytes);
         moved[at] = 0x10;
         const header = readBatchHeader(moved, 0)!;
-        if (readPayload(readBytes(moved), 0, moved.length, header, slab)) expect.fail(`byte ${at}`);
+        if (readPayload(moved, 0, moved.length, header, slab)) expect.fail(`byte ${at}`);
       }
       moved.set(bytes);
-      expect(
-        readPayload(readBytes(moved), 0, moved.length, readBatchHeader(moved, 0)!, slab),
-      ).not.toBe(null);
+      expect(readPayload(moved, 0, moved.length, readBatchHeader(moved, 0)!, slab)).not.toBe(null);
     }
   }
 });
@@ -70,7 +67,7 @@ test('every length around the sector boundaries fits', () => {
   for (let length = 0; length < 1600; length++) {
     const payload = new Uint8Array(length).fill(length & 255);
     const bytes = sealed(payload, 512);
-    const found = readPayload(readBytes(bytes), 0, bytes.length, readBatchHeader(bytes, 0)!, slab)!;
+    const found = readPayload(bytes, 0, bytes.length, readBatchHeader(bytes, 0)!, slab)!;
     expect(Buffer.compare(found, payload), `length ${length}`).toBe(0);
   }
 });
@@ -111,7 +108,7 @@ test('a flipped bit anywhere in the body is noticed, in the padding as well', ()
     const header = readBatchHeader(bytes, 0)!;
     for (let bit = BATCH_HEADER_BYTES * 8; bit < bytes.length * 8; bit++) {
       bytes[bit >> 3]! ^= 1 << (bit & 7);
-      if (readPayload(readBytes(bytes), 0, bytes.length, header, slab)) expect.fail(`bit ${bit}`);
+      if (readPayload(bytes, 0, bytes.length, header, slab)) expect.fail(`bit ${bit}`);
       bytes[bit >> 3]! ^= 1 << (bit & 7);
     }
   }

@@ -27,8 +27,6 @@ const STAMP = 0xb5;
 const STAMP_AT = SECTOR_BYTES - 1;
 const TWO_32 = 0x1_0000_0000;
 const WORD_BYTES = 4;
-/** Up to this size, a loop copies faster than TypedArray.set(). */
-const LOOP_BYTES_MAX = 256;
 
 /** The fields that link a batch to its segment and to the previous batch. */
 export interface BatchLink {
@@ -41,21 +39,6 @@ export interface BatchHeader extends BatchLink {
   readonly headerCrc: number;
   readonly bodyCrc: number;
   readonly payloadBytes: number;
-}
-
-/** Bytes read from disk, with a 32-bit view of them if they are aligned, which speeds up the check of padding. */
-export interface ReadBytes {
-  readonly bytes: Uint8Array;
-  readonly words: Int32Array | null;
-}
-
-export function readBytes(bytes: Uint8Array): ReadBytes {
-  const { buffer, byteOffset, length } = bytes;
-  const isAligned = byteOffset % WORD_BYTES === 0;
-  const words = isAligned
-    ? new Int32Array(buffer, byteOffset, Math.floor(length / WORD_BYTES))
-    : null;
-  return { bytes, words };
 }
 
 /** Bytes on disk of a batch with this payload. Every sector carries 511 bytes beside its stamp. */
@@ -122,29 +105,22 @@ export function readBatchHeader(bytes: Uint8Array, at: number): BatchHeader | nu
  * the body checksum does not match.
  */
 export function readPayload(
-  read: ReadBytes,
+  bytes: Uint8Array,
   at: number,
   total: number,
   header: BatchHeader,
   slab: Slab,
 ): Uint8Array | null {
-  const { bytes } = read;
   const contentBytes = BATCH_HEADER_BYTES + header.payloadBytes;
   const payload = slab.take(header.payloadBytes);
-  copyInto(payload, bytes, at + BATCH_HEADER_BYTES);
+  payload.set(bytes.subarray(at + BATCH_HEADER_BYTES, at + contentBytes));
   let free = contentBytes;
   for (let stamp = STAMP_AT; stamp < contentBytes; stamp += SECTOR_BYTES) {
     if (free % SECTOR_BYTES === STAMP_AT) free += 1;
     payload[stamp - BATCH_HEADER_BYTES] = bytes[at + free++]!;
   }
-  if (!isPadding(read, at, free, total)) return null;
+  if (!isPadding(bytes, at, free, total)) return null;
   return bodyCrc(bytes, at, free, total) === header.bodyCrc ? payload : null;
-}
-
-function copyInto(target: Uint8Array, bytes: Uint8Array, from: number): void {
-  const { length } = target;
-  if (length > LOOP_BYTES_MAX) target.set(bytes.subarray(from, from + length));
-  else for (let i = 0; i < length; i++) target[i] = bytes[from + i]!;
 }
 
 /**
@@ -164,28 +140,17 @@ function bodyCrc(bytes: Uint8Array, at: number, used: number, total: number): nu
 
 /**
  * Whether there are only zeros and stamps between `used` and the end. A log of small batches is mostly padding, so it
- * is checked in 32-bit words if the memory is aligned.
+ * is checked in 32-bit words.
  */
-function isPadding({ bytes, words }: ReadBytes, at: number, used: number, total: number): boolean {
-  if (words === null || at % WORD_BYTES !== 0) return isZero(bytes, at, used, total);
+function isPadding(bytes: Uint8Array, at: number, used: number, total: number): boolean {
+  const batch = new DataView(bytes.buffer, bytes.byteOffset + at);
   let any = 0;
-  for (let from = used; from < total;) {
+  for (let from = used; from < total; from++) {
     const stamp = from - (from % SECTOR_BYTES) + STAMP_AT;
-    const first = Math.min(stamp, Math.ceil(from / WORD_BYTES) * WORD_BYTES);
-    const last = Math.max(first, stamp - (stamp % WORD_BYTES));
-    for (let i = from; i < first; i++) any |= bytes[at + i]!;
-    for (let i = first; i < last; i += WORD_BYTES) any |= words[(at + i) / WORD_BYTES]!;
-    for (let i = last; i < stamp; i++) any |= bytes[at + i]!;
-    from = stamp + 1;
+    for (; from + WORD_BYTES <= stamp; from += WORD_BYTES) any |= batch.getInt32(from, true);
+    for (; from < stamp; from++) any |= batch.getUint8(from);
   }
   return any === 0;
-}
-
-function isZero(bytes: Uint8Array, at: number, used: number, total: number): boolean {
-  for (let i = used; i < total; i++) {
-    if (bytes[at + i] !== 0 && i % SECTOR_BYTES !== STAMP_AT) return false;
-  }
-  return true;
 }
 
 /** True when every sector of bytes[at, at + length) was written. */

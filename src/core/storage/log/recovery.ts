@@ -250,7 +250,7 @@ class Recovery {
       const total = batchBytes(head.payloadBytes, header.alignBytes);
       if (at + total > reader.size) break;
       if (!reader.holds(at, total)) await reader.load(at, total);
-      const payload = readPayload(reader.read, at - reader.start, total, head, this.#slab);
+      const payload = readPayload(reader.window, at - reader.start, total, head, this.#slab);
       if (payload === null) break;
       this.#replayBatch(segment, at, payload);
       // The first batch and the header before it are one write.

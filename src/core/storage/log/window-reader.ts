@@ -4,20 +4,20 @@
 
 import type { DiskFile } from '../disk.ts';
 import { StorageError } from '../log-store.ts';
-import { type ReadBytes, readBytes, SECTOR_BYTES } from './batch.ts';
+import { SECTOR_BYTES } from './batch.ts';
 
 const WINDOW_BYTES = 1024 * 1024;
 
 export class WindowReader {
   readonly size: number;
   readonly #file: DiskFile;
-  #window: ReadBytes;
+  #window: Uint8Array;
   #start = 0;
 
   private constructor(file: DiskFile, size: number, window: Uint8Array) {
     this.#file = file;
     this.size = size;
-    this.#window = readBytes(window);
+    this.#window = window;
   }
 
   /** Reads the first window. Most files fit into it, which saves a call to size(). */
@@ -29,11 +29,6 @@ export class WindowReader {
 
   /** The bytes in the window, which begin at the file offset `start`. */
   get window(): Uint8Array {
-    return this.#window.bytes;
-  }
-
-  /** The window in the form that readPayload() takes. */
-  get read(): ReadBytes {
     return this.#window;
   }
 
@@ -50,7 +45,7 @@ export class WindowReader {
   /** Moves the window to `at`. */
   async load(at: number, length: number): Promise<void> {
     const wanted = this.#available(at, length);
-    this.#window = readBytes(await this.#file.read(at, Math.max(wanted, WINDOW_BYTES)));
+    this.#window = await this.#file.read(at, Math.max(wanted, WINDOW_BYTES));
     this.#start = at;
     // This happens only if another process truncates the file during the read.
     if (this.window.length < wanted) throw new StorageError('IO', 'a file ended too early');

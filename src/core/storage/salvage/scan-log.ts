@@ -88,7 +88,7 @@ class Scan {
       if (!reader.holds(at, total)) await reader.load(at, total);
       const isWhole = at + total <= reader.size;
       const payload = isWhole
-        ? readPayload(reader.read, at - reader.start, total, header, this.#slab)
+        ? readPayload(reader.window, at - reader.start, total, header, this.#slab)
         : null;
       this.#add(header, payload === null ? null : decodeRecords(payload));
       at += total;

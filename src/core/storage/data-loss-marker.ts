@@ -4,11 +4,10 @@
 //
 // The file holds the message of the error that stopped the node. Since 0.6 that begins with the error's code.
 
-import type { Disk } from './disk.ts';
+import { type Disk, readSmallFile } from './disk.ts';
 import { StorageError } from './log-store.ts';
 
 export const MARKER_FILE = 'condemned';
-const REASON_BYTES_MAX = 4096;
 const CODE = /^([A-Z_]+): /;
 /** The words by which 0.5 and earlier recognise a removal. The error `REMOVED` keeps them, for a rollback. */
 const REMOVAL_WITHOUT_CODE = 'was removed from its cluster';
@@ -32,9 +31,7 @@ export async function removeDataLossMarker(disk: Disk): Promise<void> {
 /** Rejects with a StorageError `LOST` if the marker exists. `names` lists the data directory. */
 export async function checkNoDataLossMarker(disk: Disk, names: readonly string[]): Promise<void> {
   if (!names.includes(MARKER_FILE)) return;
-  const file = await disk.open(MARKER_FILE, 'never');
-  const reason = new TextDecoder().decode(await file.read(0, REASON_BYTES_MAX));
-  await file.close();
+  const reason = new TextDecoder().decode(await readSmallFile(disk, MARKER_FILE));
   const message = `${disk.describe(MARKER_FILE)} says: ${reason.replace(CODE, '') || NO_REASON}`;
   throw isRemovalReason(reason)
     ? new RemovedError('LOST', message)

@@ -71,6 +71,18 @@ export function writeAndSync(file: DiskFile, offset: number, bytes: Uint8Array):
   });
 }
 
+const SMALL_FILE_BYTES_MAX = 4096;
+
+/** Reads a file of a few lines, such as `identity`. Only its first 4 KiB are returned. */
+export async function readSmallFile(disk: Disk, path: Path): Promise<Uint8Array> {
+  const file = await disk.open(path, 'never');
+  try {
+    return await file.read(0, SMALL_FILE_BYTES_MAX);
+  } finally {
+    await file.close();
+  }
+}
+
 /** Space reserved for two full log segments, and as much again for the state machine; less on a small disk. */
 const RESERVE_BYTES_MAX = 64 * 1024 * 1024;
 const RESERVE_SHARE = 16;

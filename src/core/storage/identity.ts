@@ -6,11 +6,10 @@
 import { crc32c } from '../wire/crc32c.ts';
 import { derivedBirth } from '../wire/derived-identity.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
-import type { Disk } from './disk.ts';
+import { type Disk, readSmallFile } from './disk.ts';
 import { DAMAGE_ADVICE, type Identity, StorageError } from './log-store.ts';
 
 export const IDENTITY_FILE = 'identity';
-const FILE_BYTES_MAX = 4096;
 /** The format of a directory that is empty, or that 0.2 or older has written. */
 const FIRST_FORMAT = 1;
 const NEWEST_FORMAT = WIRE_VERSION;
@@ -29,10 +28,7 @@ export async function readIdentity(
   names: readonly string[],
 ): Promise<StoredIdentity | null> {
   if (!names.includes(IDENTITY_FILE)) return null;
-  const file = await disk.open(IDENTITY_FILE, 'never');
-  const bytes = await file.read(0, FILE_BYTES_MAX);
-  await file.close();
-  const text = new TextDecoder().decode(bytes);
+  const text = new TextDecoder().decode(await readSmallFile(disk, IDENTITY_FILE));
   const version = Number(VERSION.exec(text)?.[1] ?? 0);
   if (version > NEWEST_FORMAT && !hasDamagedFormat(text)) throw newerError(disk, version);
   const match = FORMAT.exec(text);

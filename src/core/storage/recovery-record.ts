@@ -2,13 +2,12 @@
 // replaced its own. It must still know this after a restart, when no peer may be there to report it. Releases that do
 // not know this file ignore it.
 
-import type { Disk } from './disk.ts';
+import { type Disk, readSmallFile } from './disk.ts';
 import { checksum } from './identity.ts';
 import { type RecoveryRecord, StorageError } from './log-store.ts';
 import { writeNote } from './notes.ts';
 
 const FILE = 'followed';
-const FILE_BYTES_MAX = 256;
 const FORMAT =
   /^cluster (\d{1,16})\nfollowed by (\d{1,16}) from (\d{1,16})\nchecksum ([0-9a-f]{8})\n$/;
 
@@ -18,9 +17,7 @@ export async function readRecoveryRecord(
   names: readonly string[],
 ): Promise<RecoveryRecord | null> {
   if (!names.includes(FILE)) return null;
-  const file = await disk.open(FILE, 'never');
-  const text = new TextDecoder().decode(await file.read(0, FILE_BYTES_MAX));
-  await file.close();
+  const text = new TextDecoder().decode(await readSmallFile(disk, FILE));
   const match = FORMAT.exec(text);
   if (match !== null && checksum(text.slice(0, text.indexOf('checksum '))) === match[4]) {
     return { of: Number(match[1]), birth: Number(match[2]), index: Number(match[3]) };

@@ -15,7 +15,7 @@ import {
   removeDataLossMarker,
   writeDataLossMarker,
 } from './data-loss-marker.ts';
-import type { Disk, Path } from './disk.ts';
+import { type Disk, type Path, readSmallFile } from './disk.ts';
 import { IDENTITY_FILE, readIdentity, replaceFile, writeIdentity } from './identity.ts';
 import { LOG_DIR } from './log/segment.ts';
 import { type Identity, StorageError } from './log-store.ts';
@@ -28,7 +28,6 @@ const README = 'README';
 export const UNVERIFIED = 'UNVERIFIED';
 /** The files of a state machine that keeps its state on disk. */
 export const DATABASE_DIR = 'db';
-const IDENTITY_BYTES_MAX = 4096;
 const MARKER_REASON =
   'STORAGE_LOST: this replica was replaced, and its files were being set aside when the node stopped.';
 
@@ -187,9 +186,7 @@ async function move(disk: Disk, from: Path, target: Path): Promise<void> {
 }
 
 async function copyIdentity(disk: Disk, target: Path): Promise<void> {
-  const source = await disk.open(IDENTITY_FILE, 'never');
-  const bytes = await source.read(0, IDENTITY_BYTES_MAX);
-  await source.close();
+  const bytes = await readSmallFile(disk, IDENTITY_FILE);
   const copy = await disk.open(`${target}/${IDENTITY_FILE}`, 'ifMissing');
   await copy.write(0, bytes);
   await copy.sync();

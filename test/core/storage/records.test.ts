@@ -142,13 +142,15 @@ test.each(SEEDS)(
       assert.equal(replay.finish(), null);
       assert.throws(() => replay.batch(encode({ kind: 'closed' })), WireError);
       replay.batch(encode(follower.checkpoint()));
-      return { replay, seen: new Set<Entry>(), maxIndex: 0, droppedAll: false };
+      const { term } = follower;
+      return { replay, seen: new Set<Entry>(), maxIndex: 0, droppedAll: false, term };
     };
     let reader = begin();
     for (let step = 0; step < 200; step++) {
       const record = follower.step();
       const { replay, seen } = reader;
       replay.batch(encode(record));
+      if ('hardState' in record) reader.term = record.hardState.currentTerm;
       if (replacesLog(record)) Object.assign(reader, { maxIndex: 0, droppedAll: true });
       for (const added of record.kind === 'entries' ? record.entries : []) {
         seen.add(added);
@@ -164,8 +166,7 @@ test.each(SEEDS)(
         const expected = held.filter(one => one.index > base - trailing && seen.has(one));
         assert.equal(namesOf(state.entries), namesOf(expected));
         assert.deepEqual([state.snapshot.last, replay.shape!.last], [follower.idAt(base), last]);
-        assert.equal(state.hardState.commitIndex, Math.max(commitIndex, base));
-        if ('hardState' in record) assert.deepEqual(replay.hardState, record.hardState);
+        assert.deepEqual(state.hardState, hardState(reader.term, 3, Math.max(commitIndex, base)));
       }
       const beyond = { kind: 'compact', meta: snapshotAt(last.index + 1, last.term) } as const;
       const hole = { kind: 'entries', entries: [entry(last.index + 2, last.term)] } as const;

@@ -157,9 +157,7 @@ export class LogSegments {
 
   /** A snapshot replaced the whole log: nothing written before is needed any more. */
   obsoleteAll(): void {
-    for (let i = 0; i < this.#complete.length; i++) {
-      this.#complete[i] = { ...this.#complete[i]!, maxIndex: 0 };
-    }
+    this.#complete = this.#complete.map(one => ({ ...one, maxIndex: 0 }));
     if (this.#active !== null) this.#active.maxIndex = 0;
   }
 

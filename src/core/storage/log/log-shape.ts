@@ -57,8 +57,7 @@ export class LogShape {
   /** Appends entries[from, to), replacing any existing entries from the first one's index on. */
   append(entries: readonly Entry[], from = 0, to = entries.length): void {
     if (from === to) return;
-    const first = entries[from]!;
-    if (first.index <= this.#last.index) this.#truncateFrom(first.index);
+    this.#truncateFrom(entries[from]!.index);
     let term = this.#runs.at(-1)?.term ?? -1;
     for (let i = from; i < to; i++) {
       const entry = entries[i]!;

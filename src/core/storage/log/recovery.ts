@@ -37,7 +37,7 @@ import {
   decodeSegmentHeader,
   LOG_DIR,
   type SegmentHeader,
-  segmentNumber,
+  segmentNumbers,
   segmentPath,
 } from './segment.ts';
 import { WindowReader } from './window-reader.ts';
@@ -75,9 +75,10 @@ interface OpenSegment {
   readonly head: { readonly header: SegmentHeader; readonly crc: number } | null;
 }
 
+/** A null identity accepts the segments of any node. */
 export async function recoverLog(
   disk: Disk,
-  identity: Identity,
+  identity: Identity | null,
   trailingEntries: number,
 ): Promise<RecoveredLog> {
   return new Recovery(disk, identity, trailingEntries).run();
@@ -85,9 +86,9 @@ export async function recoverLog(
 
 class Recovery {
   readonly #disk: Disk;
-  readonly #identity: Identity;
+  readonly #identity: Identity | null;
   readonly #replay: Replay;
-  readonly #segments: SegmentSummary[] = [];
+  #segments: SegmentSummary[] = [];
   readonly #warnings: string[] = [];
   readonly #files = new Set<DiskFile>();
   readonly #slab = new Slab();
@@ -97,7 +98,7 @@ class Recovery {
   /** The offset of the last accepted write in its segment. */
   #lastAt = 0;
 
-  constructor(disk: Disk, identity: Identity, trailingEntries: number) {
+  constructor(disk: Disk, identity: Identity | null, trailingEntries: number) {
     this.#disk = disk;
     this.#identity = identity;
     this.#replay = new Replay(trailingEntries);
@@ -130,12 +131,7 @@ class Recovery {
   }
 
   async #numbers(): Promise<number[]> {
-    const numbers: number[] = [];
-    for (const name of await this.#disk.list(LOG_DIR)) {
-      const number = segmentNumber(name);
-      if (number !== null) numbers.push(number);
-    }
-    numbers.sort((a, b) => a - b);
+    const numbers = await segmentNumbers(this.#disk);
     for (let i = 1; i < numbers.length; i++) {
       const missing = numbers[i - 1]! + 1;
       if (numbers[i] !== missing) {
@@ -226,11 +222,7 @@ class Recovery {
 
   #addSegment(number: number, usedBytes: number): void {
     const { maxIndex, droppedAll } = this.#replay.takeSegmentSummary();
-    if (droppedAll) {
-      for (let i = 0; i < this.#segments.length; i++) {
-        this.#segments[i] = { ...this.#segments[i]!, maxIndex: 0 };
-      }
-    }
+    if (droppedAll) this.#segments = this.#segments.map(one => ({ ...one, maxIndex: 0 }));
     this.#segments.push({ number, usedBytes, maxIndex });
   }
 

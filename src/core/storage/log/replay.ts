@@ -6,9 +6,11 @@ import { ByteReader, WireError } from '../../wire/bytes.ts';
 import { LogShape } from './log-shape.ts';
 import { type Checkpoint, type LogRecord, readRecord } from './record.ts';
 
+export const FIRST_HARD_STATE: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
+
 export class Replay {
   readonly #trailingEntries: number;
-  #hardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
+  #hardState = FIRST_HARD_STATE;
   /** Null until the first checkpoint. */
   #shape: LogShape | null = null;
   /** Consecutive entries that end at `shape.last`, unless there are none. */
@@ -24,10 +26,6 @@ export class Replay {
 
   get shape(): LogShape | null {
     return this.#shape;
-  }
-
-  get hardState(): HardState {
-    return this.#hardState;
   }
 
   /** Returns and resets the summary of the segment that was just replayed. */
@@ -78,14 +76,14 @@ export class Replay {
           this.#maxIndex = 0;
           this.#droppedAll = true;
         }
-        this.#dropCompacted();
+        this.#dropCompacted(record.meta.last.index);
         break;
       case 'compact':
         if (record.meta.last.index > this.#shape.last.index) {
           throw new WireError('a compaction record points beyond the end of the log');
         }
         this.#shape.compact(record.meta);
-        this.#dropCompacted();
+        this.#dropCompacted(record.meta.last.index);
         break;
       case 'closed':
         break;
@@ -117,10 +115,10 @@ export class Replay {
     this.#maxIndex = Math.max(this.#maxIndex, entries[entries.length - 1]!.index);
   }
 
-  #dropCompacted(): void {
+  #dropCompacted(baseIndex: LogIndex): void {
     const first = this.#entries[0];
-    if (first === undefined || this.#shape === null) return;
-    const keepFrom = this.#shape.base.last.index - this.#trailingEntries + 1;
+    if (first === undefined) return;
+    const keepFrom = baseIndex - this.#trailingEntries + 1;
     if (keepFrom > first.index) this.#entries.splice(0, keepFrom - first.index);
   }
 }

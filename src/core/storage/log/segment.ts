@@ -11,7 +11,7 @@
 import { newerFormat, RELEASE_BYTES } from '../../base/newer-data.ts';
 import { ByteReader, ByteWriter, WireError } from '../../wire/bytes.ts';
 import { crc32c } from '../../wire/crc32c.ts';
-import type { Path } from '../disk.ts';
+import type { Disk, Path } from '../disk.ts';
 import { DAMAGE_ADVICE, type Identity, StorageError } from '../log-store.ts';
 import { SECTOR_BYTES, stampSector, u32 } from './batch.ts';
 
@@ -44,11 +44,16 @@ export function segmentNumber(name: string): number | null {
   return match === null ? null : Number(match[1]);
 }
 
+export async function segmentNumbers(disk: Disk): Promise<number[]> {
+  const numbers = (await disk.list(LOG_DIR)).map(segmentNumber).filter(number => number !== null);
+  return numbers.sort((a, b) => a - b);
+}
+
 /** A block of `alignBytes` bytes, and the CRC that the segment's batches repeat. */
 export function encodeSegmentHeader(header: SegmentHeader): { block: Uint8Array; crc: number } {
   const writer = new ByteWriter(header.alignBytes);
   writer.u32(MAGIC);
-  writer.u32(0);
+  const crcAt = writer.reserve(4);
   writer.u32(FORMAT_VERSION);
   writer.u32(header.alignBytes);
   writer.u64(header.identity.clusterId);
@@ -58,7 +63,7 @@ export function encodeSegmentHeader(header: SegmentHeader): { block: Uint8Array;
   writer.u32(header.previousCrc);
   writer.zeros(header.alignBytes - writer.length);
   const crc = crc32c(writer.buffer, 8, HEADER_BYTES);
-  writer.patchU32(4, crc);
+  writer.patchU32(crcAt, crc);
   const block = writer.view();
   stampSector(block);
   return { block, crc };

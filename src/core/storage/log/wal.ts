@@ -26,6 +26,7 @@ import {
   writeInstallRecord,
 } from './record.ts';
 import type { RecoveredLog } from './recovery.ts';
+import { FIRST_HARD_STATE } from './replay.ts';
 
 export interface WalOptions extends SegmentOptions {
   /** Entries before the newest compaction that stay readable after a restart. */
@@ -92,7 +93,7 @@ export class Wal {
       this.#fail(error),
     );
     this.#shape = shape;
-    this.#hardState = state?.hardState ?? { currentTerm: 0, votedFor: 0, commitIndex: 0 };
+    this.#hardState = state?.hardState ?? FIRST_HARD_STATE;
     this.#written = this.#checkpoint();
     this.#sequence = recovered.nextSequence;
     this.#previousCrc = recovered.previousCrc;
@@ -159,7 +160,7 @@ export class Wal {
   }
 
   /** Resolves once the compaction is durable and the obsolete segments are removed. */
-  async compact(meta: SnapshotMeta, from: LogIndex = 0): Promise<void> {
+  async compact(meta: SnapshotMeta, from: LogIndex): Promise<void> {
     const shape = this.#shape;
     if (shape === null) throw this.#failure ?? new StorageError('IO', 'the log is empty');
     if (meta.last.index <= shape.base.last.index) return;

@@ -7,13 +7,13 @@ import { checkNoDataLossMarker, RemovedError } from '../data-loss-marker.ts';
 import type { Disk } from '../disk.ts';
 import { readIdentity, type StoredIdentity } from '../identity.ts';
 import { recoverLog } from '../log/recovery.ts';
-import { LOG_DIR } from '../log/segment.ts';
+import { LOG_DIR, segmentNumbers } from '../log/segment.ts';
 import { type Identity, type SnapshotReader, StorageError } from '../log-store.ts';
 import { readRecoveryRecord } from '../recovery-record.ts';
 import { SnapshotFiles } from '../snapshots/files.ts';
 import { readOnlyDisk } from './read-only-disk.ts';
 import { isSalvageUnfinished } from './rewrite.ts';
-import { type ScannedLog, scanLog, segmentNumbers } from './scan-log.ts';
+import { type ScannedLog, scanLog } from './scan-log.ts';
 
 export interface Inspection {
   readonly disk: Disk;
@@ -60,8 +60,7 @@ async function inspect(disk: Disk): Promise<Omit<Inspection, 'disk' | 'close'>> 
   const isUsed = stored !== null && (stored.begun || hasLog);
   const identity = isUsed ? { ...identityOf(stored), heir } : null;
   const log = await scanLog(disk, identity);
-  const anyone = { clusterId: 0, nodeId: 0 };
-  const read = await orDamage(recoverLog(disk, log.owner ?? anyone, 0), damage);
+  const read = await orDamage(recoverLog(disk, log.owner, 0), damage);
   if (read?.state === null && stored?.begun === true) {
     damage.push(`${disk.describe(LOG_DIR)} is missing or empty`);
   }

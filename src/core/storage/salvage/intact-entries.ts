@@ -1,6 +1,13 @@
 // Determines which entries of a damaged log can still be applied to a given state, and where the log once ended.
 
-import type { Entry, LogId, LogIndex, SnapshotMeta, Term } from '../../raft/types.ts';
+import {
+  type Entry,
+  type LogId,
+  type LogIndex,
+  ORIGIN,
+  type SnapshotMeta,
+  type Term,
+} from '../../raft/types.ts';
 import type { ScannedRecord } from './scan-log.ts';
 
 /**
@@ -60,7 +67,7 @@ export interface LogOutline {
 }
 
 export function outlineOf(records: readonly ScannedRecord[]): LogOutline {
-  let last: LogId = { term: 0, index: 0 };
+  let last = ORIGIN;
   let isEndKnown = false;
   let commitIndex = 0;
   let term = 0;

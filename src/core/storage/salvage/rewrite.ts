@@ -5,20 +5,18 @@
 // moved, and a scan reads both. So a salvage that was interrupted at any point can be repeated, and loses no more.
 
 import type { LogId, PersistentState } from '../../raft/types.ts';
-import type { Disk, Path } from '../disk.ts';
+import { type Disk, type Path, readSmallFile } from '../disk.ts';
 import { replaceFile, writeIdentity } from '../identity.ts';
-import { LOG_DIR, segmentPath } from '../log/segment.ts';
+import { LOG_DIR, segmentNumbers, segmentPath } from '../log/segment.ts';
 import { Wal } from '../log/wal.ts';
 import type { Identity } from '../log-store.ts';
 import { LOG_DEFAULTS } from '../open.ts';
 import { DATABASE_DIR } from '../set-aside.ts';
 import { nameOf, SNAPSHOT_DIR } from '../snapshots/files.ts';
-import { segmentNumbers } from './scan-log.ts';
 
 const PREFIX = 'salvaged-';
 const KEPT = /^salvaged-(\d{1,9})$/;
 const MARKER = 'condemned';
-const SMALL_FILE_BYTES_MAX = 4096;
 /** These files describe the old log, and would mislead the node about the new one. */
 const OBSOLETE_FILES = ['followed', 'diverged', 'answers'];
 /** The content of the marker during a salvage. It is a stored format: a later start compares it. */
@@ -125,13 +123,4 @@ async function moveAll(
   for (const name of names) await disk.rename(prefix + name, `${to}/${name}`);
   await disk.syncDir(to);
   await disk.syncDir(from);
-}
-
-async function readSmallFile(disk: Disk, name: Path): Promise<Uint8Array> {
-  const file = await disk.open(name, 'never');
-  try {
-    return await file.read(0, SMALL_FILE_BYTES_MAX);
-  } finally {
-    await file.close();
-  }
 }

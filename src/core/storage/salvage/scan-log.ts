@@ -6,7 +6,7 @@ import { ByteReader, WireError } from '../../wire/bytes.ts';
 import type { Disk } from '../disk.ts';
 import { batchBytes, readBatchHeader, readPayload, SECTOR_BYTES } from '../log/batch.ts';
 import { type LogRecord, readRecord } from '../log/record.ts';
-import { decodeSegmentHeader, LOG_DIR, segmentNumber, segmentPath } from '../log/segment.ts';
+import { decodeSegmentHeader, segmentNumbers, segmentPath } from '../log/segment.ts';
 import { WindowReader } from '../log/window-reader.ts';
 import { type Identity, StorageError } from '../log-store.ts';
 
@@ -21,11 +21,6 @@ export interface ScannedLog {
 
 /** The alignment of a segment whose header is lost: the default of all releases. */
 const USUAL_ALIGN_BYTES = 4096;
-
-export async function segmentNumbers(disk: Disk): Promise<number[]> {
-  const numbers = (await disk.list(LOG_DIR)).map(segmentNumber).filter(number => number !== null);
-  return numbers.sort((a, b) => a - b);
-}
 
 /** Segments of another owner are skipped. If `owner` is null, the first intact header decides. */
 export async function scanLog(disk: Disk, owner: Identity | null): Promise<ScannedLog> {
@@ -77,10 +72,11 @@ class Scan {
     const align = head?.header.alignBytes ?? USUAL_ALIGN_BYTES;
     for (let at = head === null ? 0 : align; at < reader.size;) {
       if (!reader.holds(at, align)) await reader.load(at, align);
-      const header = readBatchHeader(reader.window, at - reader.start);
+      const rest = reader.window.subarray(at - reader.start);
+      const header = readBatchHeader(rest, 0);
       const isOwn = header !== null && (head === null || header.segmentCrc === head.crc);
       if (!isOwn || header.sequence <= this.#sequence) {
-        this.#hasDebris ||= !isZero(reader.window, at - reader.start, align);
+        this.#hasDebris ||= !isZero(rest.subarray(0, align));
         at += align;
         continue;
       }
@@ -122,8 +118,7 @@ function decodeRecords(payload: Uint8Array): LogRecord[] | null {
   }
 }
 
-function isZero(bytes: Uint8Array, from: number, length: number): boolean {
-  const end = Math.min(bytes.length, from + length);
-  for (let i = from; i < end; i++) if (bytes[i] !== 0) return false;
+function isZero(bytes: Uint8Array): boolean {
+  for (let i = 0; i < bytes.length; i++) if (bytes[i] !== 0) return false;
   return true;
 }

@@ -11,7 +11,7 @@ import {
   type SnapshotWriter,
   StorageError,
 } from '../log-store.ts';
-import { END_BYTES, NewerSnapshot, SnapshotParser } from './format.ts';
+import { NewerSnapshot, SnapshotParser } from './format.ts';
 import { OwnSnapshotWriter, ReceivedSnapshotWriter, type SnapshotTarget } from './writers.ts';
 
 export const SNAPSHOT_DIR: Path = 'snapshots';
@@ -189,7 +189,7 @@ export class SnapshotFiles {
         at += bytes.length;
       }
       const { meta } = parser;
-      if (meta === null || size < END_BYTES) throw new WireError('the file is too short');
+      if (meta === null) throw new WireError('the file is too short');
       if (nameOf(meta.last) !== name)
         throw new WireError('its file name does not match its content');
       this.#complete.set(name, meta);
@@ -230,7 +230,7 @@ class FileReader implements SnapshotReader {
   }
 
   read(offset: number, length: number): Promise<Uint8Array> {
-    return this.#file.read(offset, Math.max(0, Math.min(length, this.size - offset)));
+    return this.#file.read(offset, length);
   }
 
   async *content(): AsyncIterable<Uint8Array> {

@@ -17,7 +17,7 @@ import { u32 } from '../log/batch.ts';
 import { StorageError } from '../log-store.ts';
 
 export const BLOCK_BYTES_MAX = 64 * 1024;
-export const END_BYTES = 16;
+const END_BYTES = 16;
 const VERSION = 1;
 const MAGIC = 0x4e534e4b;
 const HEADER_BYTES = 12;
@@ -212,7 +212,7 @@ export class SnapshotParser {
     this.#check(part);
     if (new ByteReader(part).u64() !== this.#contentBytes) throw new WireError('wrong length');
     this.#validBytes = this.#offset;
-    this.#expect('done', 0);
+    this.#part = 'done';
   }
 
   #check(part: Uint8Array): void {

@@ -11,7 +11,6 @@ import {
   image,
   snapshotAt,
 } from '../../../test/core/conformance/storage-fixtures.ts';
-import { RemovedError } from './data-loss-marker.ts';
 import { batchBytes } from './log/batch.ts';
 import { StorageError } from './log-store.ts';
 import { MemoryDisk } from './memory/disk.ts';
@@ -96,23 +95,6 @@ describe('a log whose last batch was acknowledged', () => {
       return 'CORRUPT';
     }
   }
-
-  test('a zeroed sector before the last batch is damage, named with file and offset', async () => {
-    const copy = disk.clone();
-    copy.poke('log/0000000001.log', 1024, new Uint8Array(512));
-    const found = await problem(copy);
-    expect(found?.code).toBe('CORRUPT');
-    expect(found?.message).toContain('data/log/0000000001.log is damaged at offset 1024');
-  });
-
-  test('a batch that was written in the place of another is refused', async () => {
-    const copy = disk.clone();
-    const path = segments(copy).at(-1)!;
-    const used = Math.ceil(usedBytes(copy, path) / 512) * 512;
-    const last = copy.peek(path)!.slice(used - 512, used);
-    copy.poke(path, used, last);
-    expect((await problem(copy))?.message).toContain('a different batch was found');
-  });
 
   test('a missing segment is damage', async () => {
     const copy = disk.clone();
@@ -219,17 +201,6 @@ describe('a tail that was never acknowledged', () => {
     disk.poke(path, 0, new Uint8Array(512));
     expect((await problem(disk))?.code).toBe('CORRUPT');
   });
-
-  test('the person in charge is told', async () => {
-    const { disk, path, at } = await withUnacknowledged();
-    disk.poke(path, at + 512, new Uint8Array(512));
-    const lines: string[] = [];
-    const log = (line: string) => lines.push(line);
-    await openLogStore({ disk, identity: IDENTITY, options: OPTIONS, log });
-    expect(lines.join('\n')).toMatch(
-      /offset \d+ was cut short by a crash before it was acknowledged/,
-    );
-  });
 });
 
 test('a disk that lies about one sync is caught once the next batch was written', async () => {
@@ -286,17 +257,6 @@ test('condemned data is never opened again, and says why', async () => {
     expect(found?.code).toBe('LOST');
     expect(found?.message).toBe('data/condemned says: entries 4 to 9 are lost.');
   }
-});
-
-test.each([
-  ['REMOVED: node 1 has left.', true],
-  ['node 1 was removed from its cluster, and has ended.', true],
-  ['NON_DETERMINISTIC_APPLY: the result "ann was removed from its cluster" differs.', false],
-])('the marker %j is a removal: %s', async (reason, isRemoval) => {
-  const disk = await crashedLog();
-  await (await open(disk)).condemn(reason);
-  disk.crash({ unsynced: 'lost' });
-  expect((await open(disk).catch(error => error)) instanceof RemovedError).toBe(isRemoval);
 });
 
 test('a process crash does not make unsynced bytes count as durable', async () => {

@@ -1,9 +1,12 @@
 // Appends that overlap on a slow disk, which may fail at any moment: each gets one answer, in order, and none is lost.
 
 import assert from 'node:assert/strict';
-import { test } from 'vitest';
+import { promiseHooks } from 'node:v8';
+import { onTestFinished, test, vi } from 'vitest';
+import type { Done } from '../../../src/core/storage/disk.ts';
 import { StorageError } from '../../../src/core/storage/log-store.ts';
 import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
+import { MemoryFile } from '../../../src/core/storage/memory/file.ts';
 import { openLogStore } from '../../../src/core/storage/open.ts';
 import { finishSalvage } from '../../../src/core/storage/salvage/rewrite.ts';
 import { scanLog } from '../../../src/core/storage/salvage/scan-log.ts';
@@ -83,7 +86,8 @@ test.each(RUNS)('appends overlap until $end, seed $seed', async ({ end, seed }) 
     assert.deepEqual(image((await open(copy)).recovered), image(model.state));
   }
 
-  const error = new StorageError('IO', 'no answer');
+  // A disk should throw only StorageErrors, but the log must stop at any other error too.
+  const error = seed % 2 ? new StorageError('IO', 'no answer') : new Error('no answer');
   if (end === 'a failed write')
     disk.fault = ({ kind }) => (kind === 'writeAndSync' ? { kind: 'fail', error } : null);
   for (let i = 0; i < 5; i++) appendOne();
@@ -103,6 +107,8 @@ test.each(RUNS)('appends overlap until $end, seed $seed', async ({ end, seed }) 
   const acknowledged = answers.lastIndexOf(null) + 1;
   assert.ok(answers.every((answer, i) => answer === (i < acknowledged ? null : store.failure)));
   assert.deepEqual(failures, end === 'a close' ? [] : [store.failure]);
+  if (end === 'a failed write')
+    assert.deepEqual([store.failure!.code, store.failure!.message], ['IO', 'no answer']);
   if (end !== 'a close') return assert.ok(acknowledged <= images.length - 5);
   assert.equal(acknowledged, images.length);
   await assert.rejects(store.compact(snapshotAt(lastIndex(), term)), /closed/);
@@ -110,6 +116,29 @@ test.each(RUNS)('appends overlap until $end, seed $seed', async ({ end, seed }) 
   const copy = disk.clone();
   copy.crash();
   assert.deepEqual(image((await open(copy)).recovered), image(model.state));
+});
+
+test('a busy log allocates no promise, and reuses two buffers', async () => {
+  const store = await openLogStore({ disk: new MemoryDisk(), identity: IDENTITY });
+  await store.bootstrap(FIRST_STATE);
+  await append(store, { entries: entries(1, 1, 1) });
+  const [buffers, writes] = [new Set<unknown>(), [] as Done[]];
+  const spy = vi.spyOn(MemoryFile.prototype, 'writeAndSync');
+  spy.mockImplementation((_, { buffer }, done) => {
+    buffers.add(buffer);
+    writes.push(done);
+  });
+  onTestFinished(() => spy.mockRestore());
+  let [promises, acknowledged] = [0, 0];
+  const stop = promiseHooks.onInit(() => promises++);
+  for (let index = 2; index < 32; index++) {
+    store.append(batch({ entries: entries(index, index, 1) }), () => acknowledged++);
+    if (index === 3) store.flush();
+    if (index % 3 === 2) writes.shift()?.(null);
+  }
+  stop();
+  // The first append schedules a write. Later writes are started by the one before.
+  assert.deepEqual([promises, buffers.size, acknowledged], [1, 2, 25]);
 });
 
 test('a close waits for a segment that is being begun, and leaves no operation or open file', () =>

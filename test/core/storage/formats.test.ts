@@ -7,11 +7,12 @@ import {
   RemovedError,
   writeDataLossMarker,
 } from '../../../src/core/storage/data-loss-marker.ts';
-import { spareBytesOf } from '../../../src/core/storage/disk.ts';
+import { readSmallFile, spareBytesOf } from '../../../src/core/storage/disk.ts';
 import { readIdentity, writeIdentity } from '../../../src/core/storage/identity.ts';
 import {
   beginBatch,
   isStamped,
+  PAYLOAD_BYTES_MAX,
   readBatchHeader,
   sealBatch,
 } from '../../../src/core/storage/log/batch.ts';
@@ -25,8 +26,13 @@ import { readCommittedHistory } from '../../../src/core/storage/salvage/committe
 import { inspectDirectory } from '../../../src/core/storage/salvage/inspect.ts';
 import { openDamagedStore } from '../../../src/core/storage/set-aside.ts';
 import { SnapshotFiles } from '../../../src/core/storage/snapshots/files.ts';
-import { SnapshotParser } from '../../../src/core/storage/snapshots/format.ts';
+import {
+  SnapshotParser,
+  writeSnapshotEnd,
+  writeSnapshotHeader,
+} from '../../../src/core/storage/snapshots/format.ts';
 import { ByteWriter, WireError } from '../../../src/core/wire/bytes.ts';
+import { crc32c } from '../../../src/core/wire/crc32c.ts';
 import { derivedBirth } from '../../../src/core/wire/derived-identity.ts';
 import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { forEachCombination } from '../../support/combinations.ts';
@@ -64,6 +70,20 @@ test("the fields of a batch's header come back, and its reserved bytes are zeros
     },
   ));
 
+test("a batch's header with a valid checksum is read up to the limits of its fields", () =>
+  forEachCombination(
+    { payloadBytes: [PAYLOAD_BYTES_MAX, PAYLOAD_BYTES_MAX + 1], sequence: [2 ** 53 - 1, 2 ** 53] },
+    ({ payloadBytes, sequence }) => {
+      const writer = new ByteWriter();
+      beginBatch(writer);
+      sealBatch(writer, { sequence, segmentCrc: 1, previousCrc: 2 }, 512);
+      writer.patchU32(20, payloadBytes);
+      writer.patchU32(4, crc32c(writer.buffer, 8, 40));
+      const isValid = payloadBytes === PAYLOAD_BYTES_MAX && sequence < 2 ** 53;
+      assert.equal(readBatchHeader(writer.view(), 0) !== null, isValid);
+    },
+  ));
+
 test("a segment's header comes back if it is valid, and is the expected one", () =>
   forEachCombination(
     {
@@ -89,6 +109,7 @@ test("a segment's header comes back if it is valid, and is the expected one", ()
       if (isValid && (expects === 'it' || expects === 'anyone'))
         assert.deepEqual(decode(), { header, crc });
       else assert.throws(decode, { code: 'CORRUPT' });
+      assert.equal(decodeSegmentHeader(block.subarray(0, 511), expected), null);
       for (let at = 0; at < 64; at++)
         assert.equal(decodeSegmentHeader(block.with(at, block[at]! ^ 1), expected), null);
     },
@@ -116,6 +137,9 @@ test('an identity comes back, and a directory opens only for the ids that it has
         ...stored,
         ...(kind === 77 && { birth }),
       });
+      const found = await inspectDirectory(disk.clone());
+      assert.equal(found.identity?.birth, begun ? (birth ?? derived) : undefined);
+      if (formats === 2) await disk.makeDir('log');
       const identity = { ...ids, ...asked };
       const opening = openLogStore({ disk, identity, ...(adopts && { adopts }) });
       // A refused recovery leaves such a file.
@@ -138,6 +162,7 @@ test('a log without a cluster id keeps its identity if a crash came before that 
   await (await openLogStore({ disk, identity })).bootstrap(FIRST_STATE);
   await writeIdentity(disk, { ...identity, begun: false });
   disk.crash();
+  assert.partialDeepStrictEqual((await inspectDirectory(disk.clone())).identity, identity);
   const store = await openLogStore({ disk, identity: IDENTITY, adopts: 'cluster' });
   assert.equal(store.identity.clusterId, 0);
   assert.equal((await readIdentity(disk, ['identity']))!.begun, true);
@@ -176,6 +201,13 @@ test('a note comes back as it is, but a divergence without a text gets one', () 
       else assert.match(notes.diverged!, /^data\/diverged shows/);
     },
   ));
+
+test('a small file is read up to its limit, and a note up to 4 MiB', async () => {
+  const disk = new MemoryDisk();
+  await writeFile(disk, 'answers', Buffer.alloc(4 * MIB + 1, 'a'));
+  assert.equal((await readSmallFile(disk, 'answers')).length, 4096);
+  assert.equal((await readNotes(disk, ['answers'])).answers!.length, 4 * MIB);
+});
 
 test('an inspection changes nothing, and finds what a start finds, whichever file is harmed', async () => {
   const original = await usedDirectory();
@@ -289,7 +321,14 @@ async function snapshotOf(
   assert.equal(writer.offset, content.length);
   await writer.finish();
   await assert.rejects(writer.finish(), StorageError);
-  return (await files.openReader(meta))!.read(0, Infinity);
+  const reader = (await files.openReader(meta))!;
+  for (const [at, length] of [
+    [1, 5],
+    [reader.size - 2, 2],
+    [reader.size + 10, 0],
+  ] as const)
+    assert.equal((await reader.read(at, 5)).length, length);
+  return reader.read(0, reader.size);
 }
 
 test('a snapshot is read by its own cluster, and by any if either has no id', () =>
@@ -359,7 +398,8 @@ test('a large snapshot is synced after each 8 MiB, and looks for room after each
   disk.spareBytes = async () => (looks.push(writer.offset / MIB) < 10 ? MIB / 2 : 0);
   for (let at = 0; at < 9 * MIB; at += MIB / 2)
     await writer.write(bytes.subarray(at, at + MIB / 2));
-  assert.equal(await codeOf(writer.write(bytes.subarray(9 * MIB))), 'FULL');
+  const path = 'memory/snapshots/from-3-0000000000000005-2.snap.part';
+  await assert.rejects(writer.write(bytes.subarray(9 * MIB)), { code: 'FULL', path });
   assert.deepEqual([syncs, looks], [[8], [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]]);
 });
 
@@ -379,8 +419,9 @@ test('a snapshot with a header of any size is parsed in pieces of any size, and 
           parser.push(bytes.subarray(at, (at += dice.pick([1, 4, 8, 12, 700]))));
         assert.deepEqual([parser.done, parser.meta, Buffer.concat(parts)], [true, meta, data]);
       }
+      new SnapshotParser(5, part => assert.equal(part.buffer, bytes.buffer, 'no copy')).push(bytes);
       const header = bytes.length - 16 - (content && content + 8);
-      for (const length of [0, header - 1, header, bytes.length]) {
+      for (const length of [0, header - 1, header, bytes.length - 1, bytes.length]) {
         const disk = new MemoryDisk();
         await disk.makeDir('snapshots');
         await writeFile(disk, 'snapshots/0000000000000005-2.snap', bytes.subarray(0, length));
@@ -391,6 +432,11 @@ test('a snapshot with a header of any size is parsed in pieces of any size, and 
           [files.all, files.warnings.length],
           length < header ? [[], 1] : [[meta], 0],
         );
+        const { snapshots, snapshotDamage } = await inspectDirectory(disk.clone());
+        assert.deepEqual(
+          [snapshots, snapshotDamage.length],
+          length < bytes.length ? [[], 1] : [[meta], 0],
+        );
         assert.deepEqual((await disk.list('snapshots')).slice(1), ['from-3-a.part']);
         await writeFile(disk, 'snapshots/own-0000000000000005-2.snap.tmp', Buffer.alloc(9000));
         const writer = await files.create(meta);
@@ -400,6 +446,25 @@ test('a snapshot with a header of any size is parsed in pieces of any size, and 
       }
     },
   ));
+
+test('a snapshot is refused as soon as a length exceeds its limit, or its end has the wrong total', async () => {
+  const bytes = await snapshotOf(new Uint8Array(0));
+  const header = bytes.length - 16;
+  for (const [at, limit] of [
+    [4, 256 * 1024],
+    [header, 64 * 1024],
+  ] as const)
+    for (const length of [0, 1, limit, limit + 1]) {
+      const begun = Buffer.from(bytes.subarray(0, at + 8));
+      begun.writeUInt32LE(length, at);
+      const parse = () => new SnapshotParser(5).push(begun);
+      if (length <= limit && (length > 0 || at === header)) parse();
+      else assert.throws(parse, WireError);
+    }
+  const writer = new ByteWriter();
+  writeSnapshotEnd(writer, 1, writeSnapshotHeader(writer, 5, snapshotAt(5, 2)));
+  assert.throws(() => new SnapshotParser(5).push(writer.view()), /wrong length/);
+});
 
 // The last release has to read these files after a rollback. A new format needs a gate (CONTRIBUTING.md).
 test('the bytes of the log and of snapshots stay the same', async () => {

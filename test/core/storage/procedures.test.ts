@@ -83,9 +83,21 @@ describe.each(PROCEDURES)('$name', ({ name, prepare, run, effect, meanwhile = []
     const pathsOf = (kind: string) => operations.filter(op => op.kind === kind).map(op => op.path);
     assert.deepEqual(pathsOf('close').sort(), pathsOf('open').sort());
     const changed = operations.filter(({ kind }) => /^(write|truncate)$/.test(kind));
-    for (const { path, number } of changed.filter(op => !op.path.startsWith('log/')))
+    for (const { path, number } of changed.filter(
+      op => !op.path.startsWith('log/') && !name.includes('not finished'),
+    ))
       assert.ok(
         operations.some(op => op.kind === 'sync' && op.path === path && op.number > number),
+        path,
+      );
+    assert.ok(changed.every(({ offset }) => offset >= 0));
+    // Only the rare procedures that keep files may wait for a sync with nothing to make durable.
+    const syncs = operations.filter(({ kind }) =>
+      /^(open|syncDir|remove|rename|makeDir)$/.test(kind),
+    );
+    for (const [i, { kind, path }] of keeps ? [] : syncs.entries())
+      assert.ok(
+        kind !== 'syncDir' || syncs[i + 1]?.kind !== kind || syncs[i + 1]?.path !== path,
         path,
       );
     await disk.lock('lock');

@@ -163,6 +163,29 @@ const earlierFolder = (name: string) => async (disk: MemoryDisk) => {
 const movedTo = (folder: string) => (path: string) =>
   path === 'peer-key' ? null : KEPT.test(path) ? path : `${folder}/${path}`;
 
+const without = (pattern: RegExp) => async (disk: MemoryDisk) => {
+  for (const path of disk.files().filter(one => pattern.test(one))) await disk.remove(path);
+};
+
+const salvage = (folder: string): Omit<Procedure, 'name'> => ({
+  run: locked(inspectDirectory, async (_, disk) => {
+    const kept = await rewrite.nextKeptDirectory(disk);
+    const snapshot = snapshotAt(2, 2);
+    const state = { hardState: hardState(3), snapshot, entries: entries(3, 3, 2) };
+    await rewrite.beginSalvage(disk, kept);
+    assert.ok(await rewrite.isSalvageUnfinished(disk));
+    if (disk.peek('db') !== null) await rewrite.moveDatabase(disk, kept);
+    await rewrite.finishSalvage(disk, kept, { identity: NEXT, state, snapshot: snapshot.last });
+  }),
+  effect: { ...REPLACED, hasSetAside: false, log: '2: 3', term: 3, snapshots: [2] },
+  meanwhile: ['LOST'],
+  keeps: path => {
+    if (KEPT.test(path)) return path;
+    if (path === 'peer-key' || path.endsWith('2-2.snap')) return null;
+    return path.replace(/^(log\/)?(snapshots\/)?/, `$1${folder}/`);
+  },
+});
+
 const sender = await open(new MemoryDisk());
 await save(sender, 5);
 const SENT = await (await sender.openSnapshot(snapshotAt(5, 2)))!.read(0, 1000);
@@ -214,8 +237,19 @@ export const PROCEDURES: readonly Procedure[] = [
     effect: { snapshots: [1, 2, 5] },
   },
   {
+    name: 'snapshots that are not finished',
+    run: ofStore(async store => {
+      await (await store.createSnapshot(snapshotAt(4, 2))).abort();
+      await (await store.receiveSnapshot(3, snapshotAt(5, 2))).abort();
+      for (const from of [1, 3]) await store.receiveSnapshot(from, snapshotAt(5, 2));
+    }),
+    effect: {},
+  },
+  {
     name: "a snapshot's removal",
-    run: ofStore(store => store.removeSnapshotsExcept({ term: 2, index: 2 })),
+    run: ofStore(async store => {
+      for (const _ of [1, 2]) await store.removeSnapshotsExcept({ term: 2, index: 2 });
+    }),
     effect: { snapshots: [2] },
   },
   {
@@ -248,6 +282,14 @@ export const PROCEDURES: readonly Procedure[] = [
     keeps: movedTo('damaged-1'),
   },
   {
+    name: 'setting a replica without an identity aside',
+    prepare: without(/identity|db|answers|followed|snap$/),
+    run: locked(openDamagedStore, damaged => damaged.setAside(NEXT, 'damage')),
+    effect: { ...REPLACED, unverified: ['data/damaged-1'] },
+    meanwhile: ['LOST'],
+    keeps: movedTo('damaged-1'),
+  },
+  {
     name: 'setting a removed replica aside',
     async prepare(disk) {
       await earlierFolder('removed-3')(disk);
@@ -262,21 +304,14 @@ export const PROCEDURES: readonly Procedure[] = [
   {
     name: 'a salvage',
     prepare: earlierFolder('log/salvaged-2'),
-    run: locked(inspectDirectory, async (_, disk) => {
-      const kept = await rewrite.nextKeptDirectory(disk);
-      const snapshot = snapshotAt(2, 2);
-      const state = { hardState: hardState(3), snapshot, entries: entries(3, 3, 2) };
-      await rewrite.beginSalvage(disk, kept);
-      assert.ok(await rewrite.isSalvageUnfinished(disk));
-      if (disk.peek('db') !== null) await rewrite.moveDatabase(disk, kept);
-      await rewrite.finishSalvage(disk, kept, { identity: NEXT, state, snapshot: snapshot.last });
-    }),
-    effect: { ...REPLACED, hasSetAside: false, log: '2: 3', term: 3, snapshots: [2] },
-    meanwhile: ['LOST'],
-    keeps: path => {
-      if (KEPT.test(path)) return path;
-      if (path === 'peer-key' || path.endsWith('2-2.snap')) return null;
-      return path.replace(/^(log\/)?(snapshots\/)?/, '$1salvaged-3/');
+    ...salvage('salvaged-3'),
+  },
+  {
+    name: 'a salvage of a marked directory without a database',
+    async prepare(disk) {
+      await without(/db|answers|followed|1-2.snap/)(disk);
+      await writeFile(disk, 'condemned', 'lost');
     },
+    ...salvage('salvaged-1'),
   },
 ];

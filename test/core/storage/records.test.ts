@@ -245,6 +245,9 @@ test.each(SEEDS)(
       const { bases, configEntries: _, ...outline } = outlineOf(all);
       assert.deepEqual(outline, { end: last, lastKnownIndex: last.index, commitIndex, term });
       assert.deepEqual(bases.at(-1)!.last, follower.idAt(base));
+      // An interrupted salvage leaves an older copy after the log.
+      const twice = outlineOf([...all, follower.checkpoint(), GAP, all[0]!]);
+      assert.deepEqual([twice.commitIndex, twice.term], [commitIndex, term]);
       for (const record of all) checkAlone(record);
 
       for (const lost of all.keys()) {

@@ -1,23 +1,22 @@
 // The files of a running log, compared with what was appended; and those files with any one part damaged.
 
 import assert from 'node:assert/strict';
-import { test } from 'vitest';
+import { onTestFinished, test, vi } from 'vitest';
 import { Slab } from '../../../src/core/base/slab.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import {
+  type BatchHeader,
+  type BatchLink,
   batchBytes,
   beginBatch,
   readBatchHeader,
   readPayload,
   sealBatch,
 } from '../../../src/core/storage/log/batch.ts';
-import {
-  type LogRecord,
-  readRecord,
-  writeClosedRecord,
-} from '../../../src/core/storage/log/record.ts';
+import { type LogRecord, readRecord } from '../../../src/core/storage/log/record.ts';
 import { recoverLog } from '../../../src/core/storage/log/recovery.ts';
 import { segmentPath } from '../../../src/core/storage/log/segment.ts';
+import { WindowReader } from '../../../src/core/storage/log/window-reader.ts';
 import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
 import { type LogStoreOptions, openLogStore } from '../../../src/core/storage/open.ts';
 import { inspectDirectory } from '../../../src/core/storage/salvage/inspect.ts';
@@ -38,11 +37,10 @@ import {
 
 const KIB = 1024;
 
-interface Batch {
+interface Batch extends BatchHeader {
   readonly path: string;
   readonly at: number;
   readonly bytes: number;
-  readonly sequence: number;
   readonly records: readonly LogRecord[];
 }
 
@@ -57,21 +55,39 @@ function batchesOn(disk: MemoryDisk, align: number): Batch[] {
       const reader = new ByteReader(readPayload(file, at, bytes, header, new Slab(1024))!);
       const records: LogRecord[] = [];
       while (reader.remaining > 0) records.push(readRecord(reader));
-      batches.push({ path, at, bytes, sequence: header.sequence, records });
+      batches.push({ ...header, path, at, bytes, records });
       at += bytes;
     }
   }
   return batches;
 }
 
-/** An intact batch of another segment. */
-function foreignBatch(sequence: number, bytes: number, align: number): Uint8Array {
+/** An intact batch whose only record has an unknown kind. */
+function forgedBatch(link: BatchLink, align: number): Uint8Array {
   const writer = new ByteWriter();
   beginBatch(writer);
-  writeClosedRecord(writer);
-  sealBatch(writer, { sequence, segmentCrc: 1, previousCrc: 1 }, align);
-  writer.zeros(bytes - writer.length);
+  writer.u8(99);
+  sealBatch(writer, link, align);
   return writer.view();
+}
+
+/** Shrinks the readers' window so that it moves often. They must ask for whole sectors, and load only those that it lacks. */
+function useWindowOf(windowBytes: number): void {
+  const { open } = WindowReader;
+  const spy = vi.spyOn(WindowReader, 'open').mockImplementation(async file => {
+    const reader = await open(file, windowBytes);
+    const [holds, load] = [reader.holds.bind(reader), reader.load.bind(reader)];
+    reader.holds = (at, length) => {
+      assert.deepEqual([at % 512, length % 512], [0, 0]);
+      return holds(at, length);
+    };
+    reader.load = (at, length) => {
+      assert.ok(!reader.holds(at, length));
+      return load(at, length);
+    };
+    return reader;
+  });
+  onTestFinished(() => spy.mockRestore());
 }
 
 const entriesIn = (records: readonly LogRecord[]): Entry[] =>
@@ -86,8 +102,15 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
     const options = {
       segmentBytes: 4096,
       alignBytes: 512,
-      trailingEntries: seed % 3,
+      trailingEntries: [0, 1, 2, 100][seed % 4]!,
       batchBytesTarget: 1500,
+    };
+    let openFiles = 0;
+    disk.fault = ({ kind, path, offset, length }) => {
+      if (!path.startsWith('log/')) return null;
+      openFiles += Number(kind === 'open') - Number(kind === 'close');
+      assert.ok(openFiles <= 2 && offset % 512 === 0 && length % 512 === 0, `${kind} ${path}`);
+      return null;
     };
     const warnings: string[] = [];
     const open = () =>
@@ -114,18 +137,19 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
         'restart',
       ]);
       keepFrom = 0;
+      let queuedBytes = 0;
       if (kind === 'append') {
         const from = dice.chance(0.3) ? dice.between(base, last) + 1 : last + 1;
         if (from <= last) term += 1;
         const sizes = Array.from({ length: dice.between(0, 4) }, () =>
-          dice.pick<number>([0, 700, 700, 5000]),
+          dice.pick([0, 700, dice.between(460, 461), dice.between(460, 461), 5000]),
         );
         const parts = {
           hardState: hardState(term),
           entries: sizes.map((size, i) => entry(from + i, term, size)),
         };
         const written = append(store, parts);
-        assert.ok(store.queuedBytes > sizes.reduce((a, b) => a + b, 0));
+        queuedBytes = store.queuedBytes;
         await written;
         model.append(parts);
       } else if (kind === 'compact' && live.length > 0) {
@@ -154,8 +178,11 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
       } else {
         if (dice.chance(0.5)) await store.close();
         disk.crash();
+        openFiles = 0;
+        const end = batchesOn(disk, 512).at(-1)!;
         store = await open();
         assert.deepEqual([image(store.recovered), warnings], [image(model.state), []]);
+        assert.equal(disk.peek(end.path)!.length, end.at + end.bytes);
       }
 
       const batches = batchesOn(disk, 512);
@@ -167,8 +194,8 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
         if (replacedAt >= 0) for (const earlier of reach.keys()) reach.set(earlier, 0);
         const written = entriesIn(records.slice(replacedAt + 1));
         reach.set(path, Math.max(reach.get(path) ?? 0, ...written.map(({ index }) => index)));
-        const load = written.reduce((sum, { data }) => sum + data.length, 0);
-        assert.ok(written.length <= 1 || load <= options.batchBytesTarget);
+        assert.ok(written.length <= 1 || batch.payloadBytes <= options.batchBytesTarget);
+        if (kind === 'append' && at > 512) queuedBytes -= 40 + batch.payloadBytes;
         assert.equal(records[0]?.kind === 'checkpoint', at === 512);
         assert.ok(
           at + bytes <= options.segmentBytes || at === 1024,
@@ -187,7 +214,15 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
         if (index >= keepFrom) break;
         reach.delete(path);
       }
+      assert.equal(queuedBytes, kind === 'append' ? -40 : 0, 'all but one header was counted');
       assert.deepEqual(pathsOf(batches), [...reach.keys()]);
+      if (kind === 'install' || kind === 'restart') {
+        const { segments } = await recoverLog(disk.clone(), IDENTITY, 0);
+        assert.deepEqual(
+          new Map(segments.map(one => [segmentPath(one.number), one.maxIndex])),
+          reach,
+        );
+      }
       const used = batches.reduce((sum, { bytes }) => sum + bytes, 512 * reach.size);
       assert.deepEqual([store.logBytes, store.queuedBytes, store.failure], [used, 0, null]);
     }
@@ -241,88 +276,153 @@ test.each([
   },
 );
 
+/** Three segments, the last one not closed. Its last two batches fill a unit of alignment, and exceed it by a byte. */
+async function threeSegments(align: number) {
+  const disk = new MemoryDisk({ name: 'data' });
+  const open = (on: MemoryDisk, warnings: string[] = []) => {
+    const options = { alignBytes: align, segmentBytes: 16 * align };
+    return openLogStore({
+      disk: on,
+      identity: IDENTITY,
+      options,
+      log: text => warnings.push(text),
+    });
+  };
+  const full = (align / 512) * 511 - 40;
+  for (const from of [1, 3, 5]) {
+    const store = await open(disk);
+    if (from === 1) await store.bootstrap({ ...FIRST_STATE, hardState: hardState(2) });
+    for (const i of [0, 1]) await append(store, { entries: [entry(from + i, 2, full - 7 + i)] });
+    await (from < 5 ? store.close() : disk.crash());
+  }
+  const batches = batchesOn(disk, align);
+  assert.deepEqual(
+    batches.slice(-2).map(one => one.payloadBytes),
+    [full, full + 1],
+  );
+  return { original: disk, open, batches };
+}
+
+const HARMS = {
+  flipped: 'batch N was complete, but its checksum does not match',
+  'header flipped': 'batch N was written, but its header is not readable',
+  'end zeroed': null,
+  zeroed: null,
+  cut: null,
+  'another segment': 'a different batch was found where batch N was expected',
+  'another predecessor': 'a different batch was found where batch N was expected',
+  'another sequence': 'a different batch was found where batch N was expected',
+  'unknown record': 'batch N: unknown kind of log record 99',
+};
+
 test.each([
   [512, 512],
-  [4096, 4096],
-  [4096, 600 * KIB],
+  [512, 1536],
+  [4096, 6144],
 ])(
-  'damage to one batch is named, and a scan loses only that batch (alignment %i, entries of %i bytes)',
-  async (align, size) => {
-    const original = new MemoryDisk({ name: 'data' });
-    const options = { alignBytes: align, segmentBytes: 8 * size };
-    const isLarge = size > align;
-    const data = Buffer.alloc(size, 'data');
-    // The log of large entries is one segment, which recovery reads in several windows.
-    for (const from of isLarge ? [1] : [1, 3, 5]) {
-      const store = await openLogStore({ disk: original, identity: IDENTITY, options });
-      if (from === 1) await store.bootstrap(FIRST_STATE);
-      const large = [0, 1, 2].map(i => ({ ...entry(from + i, 2, 0), data }));
-      if (isLarge) await append(store, { entries: large.slice(0, 2) });
-      else await append(store, { hardState: hardState(2), entries: large.slice(0, 1) });
-      await append(store, { entries: isLarge ? large.slice(2) : large.slice(1, 2) });
-      if (from < 5 && !isLarge) await store.close();
-    }
-    const batches = batchesOn(original, align);
+  'damage to one batch is named, and a scan loses only that batch (alignment %i, window of %i)',
+  async (align, windowBytes) => {
+    useWindowOf(windowBytes);
+    const { original, open, batches } = await threeSegments(align);
     const values = {
-      batch: [...batches.keys()].slice(isLarge ? -2 : 0),
-      harm: ['flipped', 'header flipped', 'end zeroed', 'zeroed', 'cut', 'misdirected'],
-    } as const;
-    await forEachCombination(values, async ({ batch: number, harm }) => {
+      number: [...batches.keys()],
+      harm: Object.keys(HARMS) as (keyof typeof HARMS)[],
+    };
+    await forEachCombination(values, async ({ number, harm }) => {
       const batch = batches[number]!;
       const { path, at, bytes, sequence } = batch;
       const disk = original.clone();
-      disk.killProcess();
       const flip = (offset: number) =>
         disk.poke(path, offset, Uint8Array.of(disk.peek(path)![offset]! ^ 1));
+      const forge = (link: object) =>
+        disk.poke(path, at, forgedBatch({ ...batch, ...link }, align));
       if (harm === 'flipped') flip(at + 40);
       else if (harm === 'header flipped') flip(at + 12);
       else if (harm === 'end zeroed') disk.poke(path, at + bytes - 1, new Uint8Array(1));
       else if (harm === 'zeroed') disk.poke(path, at, new Uint8Array(bytes));
-      else if (harm === 'misdirected') disk.poke(path, at, foreignBatch(sequence, bytes, align));
-      else await (await disk.open(path, 'never')).truncate(at + bytes - 1);
+      else if (harm === 'cut') await (await disk.open(path, 'never')).truncate(at + bytes - 1);
+      else if (harm === 'another segment') forge({ segmentCrc: 1 });
+      else if (harm === 'another predecessor') forge({ previousCrc: 1 });
+      else forge(harm === 'another sequence' ? { sequence: sequence - 1 } : {});
       const isLost = (one: Batch) =>
         one === batch || (harm === 'cut' && one.path === path && one.at > at);
-      const lost = batches.filter(isLost);
-      const isTail = lost.includes(batches.at(-1)!);
-      const isTorn = isTail && (harm.includes('zeroed') || harm === 'cut');
+      const isTail = isLost(batches.at(-1)!);
 
       const { log, damage, recovered, close } = await inspectDirectory(disk);
       await close();
       const gap = isTail && harm === 'zeroed' ? [] : [{ kind: 'gap' }];
-      const expected = batches.flatMap((one): readonly { kind: string }[] =>
+      const expected = batches.flatMap((one): readonly object[] =>
         one === batch ? gap : isLost(one) ? [] : one.records,
       );
-      const outline = (records: readonly { kind: string }[]) =>
-        records.map(({ kind }) => kind).join();
-      assert.equal(outline(log.records), outline(expected));
-      if (!isTorn) {
-        assert.ok(
-          damage[0]!.startsWith(`data/${path} is damaged at offset ${at}: `) &&
-            damage[0]!.includes(`batch ${sequence} `),
-          damage[0],
-        );
+      assert.deepEqual(log.records, expected);
+      if (!isTail || HARMS[harm] !== null) {
         const next = batches[number + 1];
-        if (harm === 'zeroed' && next?.path === path && path === batches.at(-1)!.path)
-          assert.ok(damage[0]!.endsWith(`batch ${next.sequence} at offset ${next.at} is intact`));
-        return assert.deepEqual([damage.length, recovered], [1, null]);
+        const later = batches.find(one => one.path > path);
+        const proof = later
+          ? `data/${later.path} continues after batch ${later.sequence - 1}`
+          : `batch ${next?.sequence} at offset ${next?.at} is intact`;
+        const own = later && harm !== 'unknown record' ? null : HARMS[harm];
+        const what = (own ?? `batch N is not readable, but ${proof}`).replace('N', `${sequence}`);
+        const said = `data/${path} is damaged at offset ${at}: ${what}`;
+        return assert.deepEqual([damage, recovered], [[said], null]);
       }
       const warnings: string[] = [];
-      const store = await openLogStore({
-        disk,
-        identity: IDENTITY,
-        options,
-        log: text => warnings.push(text),
-      });
+      const store = await open(disk, warnings);
       const left = entriesIn(batches.filter(one => !isLost(one)).flatMap(one => one.records));
-      assert.deepEqual([damage, store.recovered!.entries.length], [[], left.length]);
+      assert.deepEqual([damage, store.recovered!.entries], [[], left]);
       const said = `data/${path}: batch ${sequence} at offset ${at} was cut short`;
       assert.equal(warnings[0]?.slice(0, said.length), harm === 'zeroed' ? undefined : said);
+      assert.equal(warnings.length, Number(harm !== 'zeroed') + Number(at === align));
       await store.close();
-      assert.equal(
-        (await inspectDirectory(disk)).log.records.filter(({ kind }) => kind === 'gap').length,
-        0,
-      );
+      assert.ok((await inspectDirectory(disk)).log.records.every(({ kind }) => kind !== 'gap'));
     });
+  },
+);
+
+test('bytes after the end of a log are a gap, and damage only if they are a later batch of its segment', async () => {
+  useWindowOf(1024);
+  const { original, batches } = await threeSegments(512);
+  const last = batches.at(-1)!;
+  const end = last.at + last.bytes;
+  await forEachCombination(
+    {
+      at: [end, end + 510, end + 512, end + 1024, 15 * 512],
+      ahead: [null, 1, 2],
+      isOwn: [true, false],
+    },
+    async ({ at, ahead, isOwn }) => {
+      if (ahead !== null && at < end + 512) return;
+      const disk = original.clone();
+      const link = { ...last, sequence: last.sequence + ahead!, ...(!isOwn && { segmentCrc: 1 }) };
+      disk.poke(last.path, at, ahead === null ? Uint8Array.of(1) : forgedBatch(link, 512));
+      const { log, damage } = await inspectDirectory(disk);
+      assert.deepEqual(
+        [log.records.at(-1), damage.length],
+        [{ kind: 'gap' }, Number(isOwn && ahead === 2)],
+      );
+    },
+  );
+});
+
+test.each([
+  [{ batchBytesTarget: 40 + 3 * 132 }, 4, 100, [3, 1]],
+  [{ batchBytesTarget: 39 + 3 * 132 }, 3, 100, [2, 1]],
+  [{}, 65_537, 0, [65_536, 1]],
+])(
+  'with %j, %i entries of %i bytes are written in records of %j',
+  async (options, count, size, runs) => {
+    const disk = new MemoryDisk();
+    const store = await openLogStore({ disk, identity: IDENTITY, options });
+    await store.bootstrap(FIRST_STATE);
+    const first = entry(1, 1, size);
+    await append(store, {
+      entries: Array.from({ length: count }, (_, i) => ({ ...first, index: i + 1 })),
+    });
+    const [, ...records] = batchesOn(disk, 4096).flatMap(one => one.records);
+    assert.deepEqual(
+      records.map(one => entriesIn([one]).length),
+      runs,
+    );
   },
 );
 
@@ -375,9 +475,9 @@ test('a segment without a header is dropped only if it is the last, and was neve
 
 test.each<[keyof LogStoreOptions, number[], number[]]>([
   ['alignBytes', [512, 1536, 65_536], [-512, 0, 1, 511, 513, 66_048]],
-  ['segmentBytes', [16_384, 16_385], [16_383, 20_000.5]],
-  ['trailingEntries', [0, 1], [-1, 0.5]],
-  ['batchBytesTarget', [1, 2], [0, 1.5]],
+  ['segmentBytes', [16_384, 16_385, 2 ** 53 - 1], [16_383, 20_000.5, 2 ** 53]],
+  ['trailingEntries', [0, 1, 2 ** 53 - 1], [-1, 0.5, 2 ** 53]],
+  ['batchBytesTarget', [1, 2, 2 ** 53 - 1], [0, 1.5, 2 ** 53]],
 ])('a log works with the %s %j, and refuses %j', async (name, valid, invalid) => {
   const open = (disk: MemoryDisk, value: number) =>
     openLogStore({ disk, identity: IDENTITY, options: { segmentBytes: 256 * KIB, [name]: value } });

@@ -393,8 +393,8 @@ test('where there is no room for a large segment, a small one will do', async ()
 
 test('an entry larger than anything the log was made for is refused, not written', async () => {
   const { store } = await begun();
-  const huge = { ...entries(1, 1, 1)[0]!, data: new Uint8Array(65 * 1024 * 1024) };
-  await expect(append(store, { entries: [huge] })).rejects.toThrow('entry 1 has');
+  const huge = entries(1, 2, 1).map((one, i) => ({ ...one, data: new Uint8Array(2 ** 26 + i) }));
+  await expect(append(store, { entries: huge })).rejects.toThrow('entry 2 has');
 });
 
 test('releasing compacted segments before the log has begun does nothing', async () => {

@@ -11,20 +11,22 @@ const WINDOW_BYTES = 1024 * 1024;
 export class WindowReader {
   readonly size: number;
   readonly #file: DiskFile;
+  readonly #windowBytes: number;
   #window: Uint8Array;
   #start = 0;
 
-  private constructor(file: DiskFile, size: number, window: Uint8Array) {
+  private constructor(file: DiskFile, size: number, window: Uint8Array, windowBytes: number) {
     this.#file = file;
+    this.#windowBytes = windowBytes;
     this.size = size;
     this.#window = window;
   }
 
   /** Reads the first window. Most files fit into it, which saves a call to size(). */
-  static async open(file: DiskFile): Promise<WindowReader> {
-    const window = await file.read(0, WINDOW_BYTES);
-    const isWhole = window.length < WINDOW_BYTES;
-    return new WindowReader(file, isWhole ? window.length : await file.size(), window);
+  static async open(file: DiskFile, windowBytes: number = WINDOW_BYTES): Promise<WindowReader> {
+    const window = await file.read(0, windowBytes);
+    const isWhole = window.length < windowBytes;
+    return new WindowReader(file, isWhole ? window.length : await file.size(), window, windowBytes);
   }
 
   /** The bytes in the window, which begin at the file offset `start`. */
@@ -45,7 +47,7 @@ export class WindowReader {
   /** Moves the window to `at`. */
   async load(at: number, length: number): Promise<void> {
     const wanted = this.#available(at, length);
-    this.#window = await this.#file.read(at, Math.max(wanted, WINDOW_BYTES));
+    this.#window = await this.#file.read(at, Math.max(wanted, this.#windowBytes));
     this.#start = at;
     // This happens only if another process truncates the file during the read.
     if (this.window.length < wanted) throw new StorageError('IO', 'a file ended too early');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { CONFIG } from '../../../../test/core/conformance/storage-fixtures.ts';
 import { NO_DATA } from '../../raft/types.ts';
-import { entriesAfter, outlineOf } from './intact-entries.ts';
+import { entriesAfter } from './intact-entries.ts';
 import type { ScannedRecord } from './scan-log.ts';
 
 /** Parses `term.index` for an entry, `term.index.config` for a configuration, `cN` for a commit index and `gap`. */
@@ -45,13 +45,4 @@ test.each([
 ])('%s', (_, records, kept) => {
   const entries = entriesAfter({ term: 1, index: 2 }, log(records));
   expect(entries.map(({ term, index }) => `${term}.${index}`).join(' ')).toBe(kept);
-});
-
-test("the log's term is that of its last entry if the hard state with that term is lost", () => {
-  expect(outlineOf(log('c1 gap 4.2')).term).toBe(4);
-});
-
-test("the log's term is the highest of its hard states, even if an older copy follows", () => {
-  const hardState = { currentTerm: 5, votedFor: 0, commitIndex: 0 };
-  expect(outlineOf([{ kind: 'hardState', hardState }, ...log('gap c1')]).term).toBe(5);
 });

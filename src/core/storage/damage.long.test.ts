@@ -248,17 +248,6 @@ test('a crash that leaves the mark of condemned data empty still keeps it closed
   expect((await problem(disk))?.message).toMatch(/condemned says: .*the log of its last run/);
 });
 
-test('condemned data is never opened again, and says why', async () => {
-  const disk = await crashedLog();
-  await (await open(disk)).condemn('entries 4 to 9 are lost.');
-  disk.crash({ unsynced: 'lost' });
-  for (let i = 0; i < 2; i++) {
-    const found = await problem(disk);
-    expect(found?.code).toBe('LOST');
-    expect(found?.message).toBe('data/condemned says: entries 4 to 9 are lost.');
-  }
-});
-
 test('a process crash does not make unsynced bytes count as durable', async () => {
   const disk = new MemoryDisk();
   const store = await open(disk);
@@ -273,18 +262,6 @@ test('a process crash does not make unsynced bytes count as durable', async () =
   expect(second.recovered!.entries.length).toBe(1);
   disk.crash({ unsynced: 'lost' });
   expect((await open(disk)).recovered!.entries.length).toBe(1);
-});
-
-test('what a peer has sent in part makes way for the log when a start lacks room', async () => {
-  const disk = await crashedLog();
-  await (await open(disk)).receiveSnapshot(1, snapshotAt(20, 2));
-  disk.crash({ unsynced: 'kept' });
-  const isFull = () => disk.files().some(path => path.endsWith('.part'));
-  disk.fault = ({ kind }) =>
-    kind === 'allocate' && isFull()
-      ? { kind: 'fail', error: new StorageError('FULL', 'no space') }
-      : null;
-  expect((await open(disk)).recovered!.entries.at(-1)!.index).toBe(14);
 });
 
 test('IDENTITY_MISMATCH names both nodes', async () => {

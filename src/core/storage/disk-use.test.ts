@@ -92,11 +92,11 @@ test.each(['allow', 'cancel'] as const)(
   },
 );
 
-test('a large snapshot is written in portions of at least 1 MiB', async () => {
+test('a snapshot is written block by block at first, and then in portions of 1 MiB', async () => {
   const { disk, operations } = await used();
   const writer = await (await open(disk)).createSnapshot(snapshotAt(2, 2));
-  await writer.write(new Uint8Array(4 * MIB));
-  const later = operations.filter(({ kind, offset }) => kind === 'write' && offset > 2 * MIB);
-  expect(later).not.toEqual([]);
-  expect(later.filter(({ length }) => length < MIB)).toEqual([]);
+  await writer.write(new Uint8Array(3.5 * MIB));
+  const writes = operations.filter(({ kind }) => kind === 'write');
+  const blocks = writes.map(({ length }) => Math.floor(length / 65_536));
+  expect(blocks).toEqual([...Array(16).fill(1), 16, 16]);
 });

@@ -3,13 +3,15 @@
 import { expect, test } from 'vitest';
 import {
   append,
+  CONFIG,
   entries,
   FIRST_STATE,
   hardState,
   IDENTITY,
   snapshotAt,
 } from '../../../test/core/conformance/storage-fixtures.ts';
-import { FORMATS_MIN } from '../wire/message.ts';
+import { forEachCombination } from '../../../test/support/combinations.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../wire/message.ts';
 import { writeIdentity } from './identity.ts';
 import { type LogStore, StorageError } from './log-store.ts';
 import { MemoryDisk } from './memory/disk.ts';
@@ -27,13 +29,41 @@ async function oldDirectory(): Promise<MemoryDisk> {
   return disk;
 }
 
-test('a start and a vote leave the format as it is', async () => {
-  const disk = await oldDirectory();
-  const store = await open(disk);
-  await append(store, { hardState: hardState(5, 1) });
-  await store.close();
-  expect((await open(disk)).identity.formats).toBe(OLD_FORMAT);
-});
+test('the format is raised once, with the first data of a cluster, and is never lowered', () =>
+  forEachCombination(
+    {
+      formats: [FORMATS_MIN - 1, FORMATS_MIN, WIRE_VERSION],
+      voters: [null, [], [1]],
+      write: ['vote', 'entry', 'install', 'file'],
+      restarts: [true, false],
+    },
+    async ({ formats, voters, write, restarts }) => {
+      if (voters === null && (write !== 'file' || restarts)) return;
+      const disk = new MemoryDisk();
+      await writeIdentity(disk, { ...IDENTITY, begun: false, formats });
+      let store = await open(disk);
+      const snapshot = { ...snapshotAt(0, 0), config: { ...CONFIG, voters: voters ?? [] } };
+      if (voters !== null) await store.bootstrap({ ...FIRST_STATE, snapshot });
+      if (restarts) await store.close();
+      const changes: string[] = [];
+      disk.fault = ({ kind, path }) => {
+        if (/rename|makeDir/.test(kind)) changes.push(path);
+        return null;
+      };
+      if (restarts) store = await open(disk);
+      for (const index of [1, 2]) {
+        if (write === 'vote') await append(store, { hardState: hardState(index, 1) });
+        else if (write === 'entry') await append(store, { entries: entries(index, index, 1) });
+        else if (write === 'install') await append(store, { snapshot: snapshotAt(index, 1) });
+        else await store.receiveSnapshot(1, snapshotAt(index, 1));
+      }
+      await store.close();
+      const isLate = voters?.length === 0 && write !== 'vote';
+      expect(changes).toEqual(isLate && formats < FORMATS_MIN ? ['identity.tmp'] : []);
+      const floor = isLate || voters?.length === 1 ? FORMATS_MIN : 0;
+      expect((await open(disk)).identity.formats).toBe(Math.max(formats, floor));
+    },
+  ));
 
 const WRITES: Record<string, (store: LogStore) => Promise<unknown>> = {
   entries: store => append(store, { hardState: hardState(1, 1), entries: entries(1, 3, 1) }),

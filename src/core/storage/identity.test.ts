@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { WIRE_VERSION } from '../wire/message.ts';
-import { checkIdentity, readIdentity, replaceFile, writeIdentity } from './identity.ts';
+import { readIdentity, replaceFile, writeIdentity } from './identity.ts';
 import { MemoryDisk } from './memory/disk.ts';
 
 const IDENTITY = { clusterId: 7, nodeId: 1, birth: 9, begun: true };
@@ -27,15 +27,4 @@ test('a file of a newer format is called newer, whatever follows its number', as
   expect(await codeOf(disk)).toBe('UNSUPPORTED_VERSION');
   await replaceFile(disk, 'identity', 'kontiki data directory\nformat 99\nsomething else');
   expect(await codeOf(disk)).toBe('UNSUPPORTED_VERSION');
-});
-
-test.each([
-  ['nothing', { clusterId: 8 }, false],
-  ['cluster', { clusterId: 8 }, true],
-  ['cluster', { nodeId: 2 }, false],
-  ['clusterAndNode', { clusterId: 8, nodeId: 2 }, true],
-] as const)('a directory that adopts %s opens as %j: %s', (adopts, other, opens) => {
-  const check = () => checkIdentity(new MemoryDisk(), IDENTITY, { ...IDENTITY, ...other }, adopts);
-  if (opens) expect(check).not.toThrow();
-  else expect(check).toThrow('belongs to node 1 of cluster 7');
 });

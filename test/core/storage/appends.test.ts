@@ -7,7 +7,7 @@ import type { Done } from '../../../src/core/storage/disk.ts';
 import { StorageError } from '../../../src/core/storage/log-store.ts';
 import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
 import { MemoryFile } from '../../../src/core/storage/memory/file.ts';
-import { openLogStore } from '../../../src/core/storage/open.ts';
+import { type FileLogStore, openLogStore } from '../../../src/core/storage/open.ts';
 import { finishSalvage } from '../../../src/core/storage/salvage/rewrite.ts';
 import { scanLog } from '../../../src/core/storage/salvage/scan-log.ts';
 import { forEachCombination } from '../../support/combinations.ts';
@@ -168,6 +168,46 @@ test('a close waits for a segment that is being begun, and leaves no operation o
       assert.deepEqual([waiting.length, files], [0, 0]);
     },
   ));
+
+test('a call that a log has to refuse or ignore says why, and touches no file', async () => {
+  const hole = [entry(9, 1)];
+  const calls: Record<string, (store: FileLogStore) => Promise<void>> = {
+    append: store => append(store, { entries: hole }),
+    bootstrap: store => store.bootstrap({ ...FIRST_STATE, entries: hole }),
+    'compact again': store => store.compact(snapshotAt(2, 1)),
+    'compact another term': store => store.compact(snapshotAt(3, 9)),
+    release: store => store.releaseCompacted(),
+  };
+  const answers = {
+    new: ['before bootstrap', 'hole', 'is empty', 'is empty', 'ignored'],
+    begun: ['hole', 'exists', 'ignored', 'no entry 3 of term 9', null],
+    closed: ['closed', 'exists', 'ignored', 'no entry 3 of term 9', 'ignored'],
+    failed: ['no answer', 'exists', 'ignored', 'no entry 3 of term 9', null],
+  };
+  const values = { phase: ['new', 'begun', 'closed', 'failed'], call: Object.keys(calls) } as const;
+  await forEachCombination(values, async ({ phase, call }) => {
+    const answer = answers[phase][values.call.indexOf(call)];
+    if (!answer) return;
+    const disk = new MemoryDisk();
+    const store = await openLogStore({
+      disk,
+      identity: IDENTITY,
+      options: { ...options, trailingEntries: 9 },
+    });
+    if (phase !== 'new') {
+      await store.bootstrap({ ...FIRST_STATE, entries: entries(1, 1, 1, 3000) });
+      for (const index of [2, 3]) await append(store, { entries: entries(index, index, 1, 3000) });
+      await store.compact(snapshotAt(2, 1));
+    }
+    if (phase === 'closed') await store.close();
+    await new Promise(setImmediate);
+    disk.fault = () => ({ kind: 'fail', error: new StorageError('IO', 'no answer') });
+    if (phase === 'failed') await assert.rejects(store.releaseCompacted());
+    const { operations } = disk;
+    const said = await calls[call]!(store).then(() => 'ignored', String);
+    assert.deepEqual([said.includes(answer), disk.operations], [true, operations], said);
+  });
+});
 
 test('a start asks for room only on a full disk, and then tries once more', () =>
   forEachCombination(

@@ -18,14 +18,14 @@ import {
 } from '../../../src/core/storage/log/batch.ts';
 import { decodeSegmentHeader, encodeSegmentHeader } from '../../../src/core/storage/log/segment.ts';
 import { WindowReader } from '../../../src/core/storage/log/window-reader.ts';
-import { StorageError } from '../../../src/core/storage/log-store.ts';
+import { type SnapshotWriter, StorageError } from '../../../src/core/storage/log-store.ts';
 import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
 import { readNotes, writeNote } from '../../../src/core/storage/notes.ts';
 import { openLogStore } from '../../../src/core/storage/open.ts';
 import { readCommittedHistory } from '../../../src/core/storage/salvage/committed-history.ts';
 import { inspectDirectory } from '../../../src/core/storage/salvage/inspect.ts';
 import { openDamagedStore } from '../../../src/core/storage/set-aside.ts';
-import { SnapshotFiles } from '../../../src/core/storage/snapshots/files.ts';
+import { nameOf, SnapshotFiles } from '../../../src/core/storage/snapshots/files.ts';
 import {
   SnapshotParser,
   writeSnapshotEnd,
@@ -386,6 +386,48 @@ test('a transfer resumes after its last whole part, and only for the same snapsh
   }
 });
 
+test.each([1, 2, 3])('the folder of snapshots has the files of a model, seed %i', async seed => {
+  const dice = new Dice(seed);
+  const disk = new MemoryDisk();
+  let files = await filesOn(disk);
+  const names = new Set<string>();
+  const writers = new Map<string, SnapshotWriter>();
+  const drop = (isDropped: (name: string) => boolean) => {
+    for (const name of [...names].filter(isDropped))
+      for (const all of [names, writers]) all.delete(name);
+  };
+  for (let step = 0; step < 150; step++) {
+    const meta = snapshotAt(dice.between(1, 3), 2);
+    const final = nameOf(meta.last);
+    const [own, part] = [`own-${final}.tmp`, `from-3-${final}.part`];
+    const kind = dice.pick(['create', 'receive', 'finish', 'finish', 'abort', 'remove', 'restart']);
+    const name = kind === 'create' ? own : kind === 'receive' ? part : dice.pick([own, part]);
+    const writer = writers.get(name);
+    if (kind === 'receive' || (kind === 'create' && !writer)) {
+      if (name === part) drop(one => one.endsWith('.part'));
+      writers.set(name, await (name === own ? files.create(meta) : files.receive(3, meta)));
+      names.add(name);
+    } else if (writer && (kind === 'finish' || kind === 'abort')) {
+      if (name === part) await writer.write(await snapshotOf(new Uint8Array(1), meta));
+      await writer[kind]();
+      drop(one => one === name);
+      if (kind === 'finish') names.add(final);
+    } else if (kind === 'remove') {
+      const keep = dice.pick([meta.last, null]);
+      await files.removeExcept(keep);
+      drop(one => !writers.has(one) && (one !== final || keep === null));
+    } else if (kind === 'restart') {
+      files = await filesOn(disk);
+      drop(one => one.endsWith('.tmp'));
+      writers.clear();
+    }
+    assert.deepEqual(await disk.list('snapshots'), [...names].sort());
+    const complete = [...names].filter(one => one.endsWith('.snap')).sort();
+    assert.deepEqual(files.all.map(({ last }) => nameOf(last)).sort(), complete);
+    assert.equal(files.newest && nameOf(files.newest.last), complete.at(-1) ?? null);
+  }
+});
+
 test('a large snapshot is synced after each 8 MiB, and looks for room after each MiB', async () => {
   const bytes = await snapshotOf(new Uint8Array(9 * MIB));
   const disk = new MemoryDisk();
@@ -403,7 +445,7 @@ test('a large snapshot is synced after each 8 MiB, and looks for room after each
   assert.deepEqual([syncs, looks], [[8], [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]]);
 });
 
-test('a snapshot with a header of any size is parsed in pieces of any size, and listed unless it is cut', () =>
+test('a snapshot with a header of any size is parsed in pieces of any size, and listed unless it is cut or misnamed', () =>
   forEachCombination(
     { learners: [0, 50, 200], content: [0, 8, 1500] },
     async ({ learners, content }) => {
@@ -427,10 +469,12 @@ test('a snapshot with a header of any size is parsed in pieces of any size, and 
         await writeFile(disk, 'snapshots/0000000000000005-2.snap', bytes.subarray(0, length));
         for (const name of ['from-3-a.part', 'from-3-a', 'a.part'])
           await writeFile(disk, `snapshots/${name}`, '');
+        await writeFile(disk, 'snapshots/0000000000000006-2.snap', bytes);
         const files = await filesOn(disk);
+        await disk.remove('snapshots/0000000000000006-2.snap');
         assert.deepEqual(
           [files.all, files.warnings.length],
-          length < header ? [[], 1] : [[meta], 0],
+          length < header ? [[], 2] : [[meta], 1],
         );
         const { snapshots, snapshotDamage } = await inspectDirectory(disk.clone());
         assert.deepEqual(

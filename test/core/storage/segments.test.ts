@@ -217,6 +217,12 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
       assert.equal(queuedBytes, kind === 'append' ? -40 : 0, 'all but one header was counted');
       assert.deepEqual(pathsOf(batches), [...reach.keys()]);
       if (kind === 'install' || kind === 'restart') {
+        const { recovered } = await inspectDirectory(disk.clone());
+        const { snapshot, entries: held } = model.state;
+        assert.deepEqual(
+          recovered!.entries,
+          held.filter(one => one.index > snapshot.last.index),
+        );
         const { segments } = await recoverLog(disk.clone(), IDENTITY, 0);
         assert.deepEqual(
           new Map(segments.map(one => [segmentPath(one.number), one.maxIndex])),

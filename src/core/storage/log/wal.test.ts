@@ -289,27 +289,6 @@ describe('segments', () => {
     expect(again.recovered!.snapshot).toEqual(snapshotAt(5, 1));
     expect(again.recovered!.entries.at(-1)!.index).toBe(20);
   });
-
-  // The snapshot's record is not durable yet. After a crash, a log without these segments would count as damaged.
-  test('stay after a compaction although the core has moved on to a snapshot that the log lacks', async () => {
-    const { disk, store } = await begun();
-    for (let i = 1; i <= 20; i++) await append(store, { entries: entries(i, i, 1, 2000) });
-    await store.compact(snapshotAt(5, 1), 101);
-    disk.crash({ unsynced: 'lost' });
-    const again = await open(disk);
-    expect(digest(again.recovered!.entries.slice(-15))).toBe(digest(entries(6, 20, 1, 2000)));
-  });
-
-  test('all go once a snapshot has replaced what they hold', async () => {
-    const { disk, store } = await begun();
-    for (let i = 1; i <= 20; i++) await append(store, { entries: entries(i, i, 1, 2000) });
-    await append(store, { snapshot: snapshotAt(100, 9), entries: entries(101, 110, 9) });
-    await store.compact(snapshotAt(101, 9));
-    await store.close();
-    const again = await open(disk);
-    expect(again.recovered!.entries.at(-1)!.index).toBe(110);
-    expect(again.logBytes).toBeLessThan(3 * OPTIONS.segmentBytes);
-  });
 });
 
 describe('a start', () => {
@@ -333,17 +312,6 @@ describe('a start', () => {
     await append(store, { entries: entries(2, 2, 1, 1_500_000) });
     await turns(50);
     expect(sizes(disk)).toEqual([1024, 4096, 16_384]);
-  });
-
-  test('after a clean close has nothing to read but what is used', async () => {
-    const disk = new MemoryDisk();
-    const store = await openLarge(disk);
-    await store.bootstrap(FIRST_STATE);
-    await append(store, { entries: entries(1, 1, 1, 300_000) });
-    await store.close();
-    expect(sizes(disk)).toEqual([304 + 4]);
-    const again = await openLarge(disk);
-    expect(digest(again.recovered!.entries)).toBe(digest(entries(1, 1, 1, 300_000)));
   });
 
   test('reads a preallocated segment a megabyte at a time', async () => {
@@ -395,11 +363,6 @@ test('an entry larger than anything the log was made for is refused, not written
   const { store } = await begun();
   const huge = entries(1, 2, 1).map((one, i) => ({ ...one, data: new Uint8Array(2 ** 26 + i) }));
   await expect(append(store, { entries: huge })).rejects.toThrow('entry 2 has');
-});
-
-test('releasing compacted segments before the log has begun does nothing', async () => {
-  const store = await open(new MemoryDisk());
-  await expect(store.releaseCompacted()).resolves.toBeUndefined();
 });
 
 test('a note that is replaced many times in one turn is written at most twice', async () => {

@@ -76,21 +76,6 @@ describe('the parser of snapshot files', () => {
     expect(() => new SnapshotParser(CLUSTER).push(foreign)).toThrow('checksum does not match');
   });
 
-  test.each([
-    [0, CLUSTER],
-    [CLUSTER, 0],
-  ])('a member with the cluster id %i reads the snapshot of one with %i', (own, other) => {
-    const writer = new ByteWriter();
-    const parser = new SnapshotParser(own);
-    writeSnapshotEnd(writer, 0, writeSnapshotHeader(writer, other, META));
-    parser.push(writer.copy());
-    expect(parser.done).toBe(true);
-  });
-
-  test('refuses a snapshot of another cluster', () => {
-    expect(() => new SnapshotParser(CLUSTER + 1).push(BYTES)).toThrow('snapshot of cluster 5');
-  });
-
   test('says where the last intact block ends', () => {
     const parser = new SnapshotParser(CLUSTER);
     const boundaries = new Set<number>();

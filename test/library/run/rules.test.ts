@@ -206,7 +206,7 @@ describe('an epoch', () => {
       isEndless,
       cut: () => events.push('cut'),
     }));
-    requests.all.add(request!).add(stream!);
+    for (const one of [request!, stream!]) requests.all.add(one);
     const stopped = launcherOf(first).stop();
     await world.clock.advance(2000);
     expect([application.isRunning, launcherOf(first).isReady, events]).toEqual([true, false, []]);

@@ -1,5 +1,7 @@
 // The requests in progress, for which a stop waits.
 
+import { ShortLivedSet } from '../../../core/base/short-lived-set.ts';
+
 export interface OpenRequest {
   /** True for an event stream or a WebSocket, which would never finish. */
   readonly isEndless: boolean;
@@ -12,7 +14,7 @@ export interface OpenRequest {
 }
 
 export class OpenRequests<R extends OpenRequest = OpenRequest> {
-  readonly all = new Set<R>();
+  readonly all = new ShortLivedSet<R>();
   /** Is set when the application sends part of an answer below 500. */
   hasAnswered = false;
   #onFinished: (() => void)[] = [];
@@ -26,7 +28,7 @@ export class OpenRequests<R extends OpenRequest = OpenRequest> {
   showProgress(): boolean {
     const { hasAnswered } = this;
     this.hasAnswered = false;
-    return hasAnswered || this.all.values().some(({ waitsForClient }) => waitsForClient);
+    return hasAnswered || [...this.all].some(({ waitsForClient }) => waitsForClient);
   }
 
   /** Call it when a request has become endless. */
@@ -45,6 +47,6 @@ export class OpenRequests<R extends OpenRequest = OpenRequest> {
   }
 
   cut(which: 'all' | 'endless'): void {
-    for (const request of [...this.all]) if (which === 'all' || request.isEndless) request.cut();
+    for (const request of this.all) if (which === 'all' || request.isEndless) request.cut();
   }
 }

@@ -1,6 +1,7 @@
 // Rule 12: holds requests while no application serves, and releases them in a growing window. All at once, they would
 // overflow a small listen queue.
 
+import { ShortLivedSet } from '../../../core/base/short-lived-set.ts';
 import type { Route } from '../launcher/route.ts';
 import type { Counts } from './counts.ts';
 import type { Exchange } from './exchange.ts';
@@ -27,7 +28,7 @@ export class Admission {
   readonly #held: Exchange[] = [];
   /** Requests that are repeated once their route has changed, or at this time. */
   readonly #lost = new Map<Exchange, { readonly key: string; readonly at: number }>();
-  readonly #unanswered = new Set<Exchange>();
+  readonly #unanswered = new ShortLivedSet<Exchange>();
   /** The key of the route to which the window belongs. */
   #key: string | undefined;
   #window = WINDOW.min;

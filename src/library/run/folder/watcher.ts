@@ -13,6 +13,8 @@ import type { Item } from '../copy/tree.ts';
 const QUEUE_SETTING = '/proc/sys/fs/inotify/max_queued_events';
 const RETIRED_MAX = 4096;
 const FILES_MAX = 4096;
+/** Fewer events stay in the count for the next turn. That only makes it too high, and saves an immediate for each write. */
+const EVENTS_CARRIED = 64;
 const CHANGES = { rename: 'renamed', change: 'changed' } as const;
 
 /** `renamed` if a name may have been created, removed or moved. */
@@ -144,7 +146,7 @@ export class Watcher {
   }
 
   #count(): void {
-    if (this.#eventsInTurn++ === 0) setImmediate(() => (this.#eventsInTurn = 0));
+    if (++this.#eventsInTurn === EVENTS_CARRIED) setImmediate(() => (this.#eventsInTurn = 0));
     if (this.#eventsInTurn >= this.#parts.queueSize!) this.isBlind = true;
   }
 }

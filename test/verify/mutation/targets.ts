@@ -28,7 +28,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   storage: {
     sampleSize: 400,
-    shareMin: 0.81,
+    shareMin: 0.87,
     passesMs: [30, 300, 3000],
     parts: {
       // Without the two implementations of `Disk`: one is the tests' own tool, and a mutant of the other could harm real files.
@@ -106,7 +106,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   kv: {
     sampleSize: 150,
-    shareMin: 0.75,
+    shareMin: 0.8,
     passesMs: [30, 300, 3000],
     parts: {
       // Without LMDB, where a mutant could write outside of its buffers and files.

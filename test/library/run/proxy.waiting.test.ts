@@ -365,6 +365,18 @@ describe('the proxy', () => {
     expect(new Set(seen.map(({ socket }) => socket)).size).toBeLessThan(30);
   });
 
+  test('gives up no connection because its own event loop was blocked', async () => {
+    const { application, local, active } = await setUp();
+    let connections = 0;
+    application.on('connection', () => connections++);
+    const { all } = local.requests;
+    vi.spyOn(all, 'add').mockImplementationOnce(request => {
+      all.add(request);
+      setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100));
+    });
+    expect([(await send(active.port)).status, connections]).toEqual([200, 1]);
+  });
+
   test('rule 12: held requests have a limit of number and of time', async () => {
     const { standby, seen } = await setUp(undefined, { hold: { count: 2, ms: 1000 } });
     standby.router.route = null;

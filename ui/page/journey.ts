@@ -16,10 +16,12 @@ export const isStill = (): boolean => matchMedia('(prefers-reduced-motion: reduc
 
 /** The run's time while a journey is played; null at rest. */
 export const clock = signal<number | null>(null);
-let cut: 'skip' | 'halt' | null = null;
+let cut: Cut | null = null;
 
-/** `skip` shows the end at once; `halt` stays at the step that is shown. */
-export function cutShort(how: 'skip' | 'halt'): void {
+/** `skip` shows the end at once, `advance` the next step, and `halt` stays at the step that is shown. */
+export type Cut = 'skip' | 'advance' | 'halt';
+
+export function cutShort(how: Cut): void {
   if (cut !== 'halt') cut = how;
 }
 
@@ -36,7 +38,7 @@ export async function travel(
   try {
     for (const leg of legs) {
       await play(leg, haste);
-      if (cut !== null) return cut === 'halt' ? leg.from : way.at(-1)!;
+      if (cut !== null) return { skip: way.at(-1)!, advance: leg.to, halt: leg.from }[cut];
       draw(leg.to);
     }
     return way.at(-1)!;

@@ -3,7 +3,7 @@
 import type { Act, Settings } from '../engine/run.ts';
 import type { Stride } from '../engine/studio.ts';
 import { abandon, ask } from './engine.ts';
-import { cutShort, isStill, travel } from './journey.ts';
+import { type Cut, cutShort, isStill, travel } from './journey.ts';
 import { show } from './show.ts';
 import { bringIntoSight } from './sight.ts';
 import {
@@ -31,11 +31,11 @@ let wanted: (() => Promise<void>) | null = null;
  * One move at a time. Of those that come meanwhile only the newest is made: a key that was held must not
  * go on when it is released.
  */
-async function move(wish: () => Promise<void>): Promise<void> {
+async function move(wish: () => Promise<void>, cut: Cut = 'halt'): Promise<void> {
   if (isBusy.value || isUnread.value || isArticle(lesson.value)) return;
   if (moving !== null) {
     wanted = wish;
-    return cutShort('halt');
+    return cutShort(cut);
   }
   const own = wish();
   moving = own;
@@ -70,7 +70,7 @@ export function forward(stride: Stride, isHeld = false): Promise<void> {
     if (frame.n === at || frame.n === stops.at(-1)) isPlaying.value = false;
     if (stops.includes(frame.n)) bringIntoSight('.told', 'nearest');
     else if (isQuiet && !isPlaying.value) notice.value = words.value.ui.quiet;
-  });
+  }, 'advance');
 }
 
 function nudge(at: number): void {

@@ -402,6 +402,14 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
     });
   });
 
+  test('a small step does not take back the one that is being played', async () => {
+    const hurry = async (page: Page) => {
+      for (let i = 0; i < 10; i++) await page.keyboard.press('Shift+ArrowRight', { delay: 100 });
+      await page.waitForURL(/step=([2-9]|\d\d)/, { timeout: 30_000 });
+    };
+    await visit('#lesson=sandbox', hurry, { ...DESK, reducedMotion: 'no-preference' });
+  });
+
   test('everything can be done by keyboard', async () => {
     await visit('#lesson=election', async page => {
       const focused = () => page.evaluate('document.activeElement.textContent');

@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { COMPILE_CACHE } from './test/support/compile-cache.ts';
 import { FailuresOnly } from './test/support/failures-only.ts';
 import { MISSING } from './test/support/requirements.ts';
 import { RunSummary } from './test/support/run-summary.ts';
@@ -20,9 +21,9 @@ export default defineConfig({
     expect: { poll: { timeout: 15_000 } },
     // Files share what they import: to load it anew for each of them takes longer than most tests.
     isolate: false,
-    // Otherwise each project, and each of CI's runs, transforms all sources again. The key is a hash of the source.
-    fsModuleCache: true,
-    fsModuleCachePath: '.cache/transformed',
+    // Node loads the sources itself. Vite takes longer to transform them, and makes each use of an import a getter call.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    env: COMPILE_CACHE,
     restoreMocks: true,
     // The start of a concurrent test would clear the calls that the others have recorded.
     clearMocks: false,
@@ -37,7 +38,12 @@ export default defineConfig({
     projects: [
       { name: 'test', include: ['{src,test}/**/*.test.ts'], exclude: NAMED },
       // These tests replace a module, so they share no modules with other files. That makes them too slow for `npm test`.
-      { name: 'mock', include: named('mock'), isolate: true },
+      {
+        name: 'mock',
+        include: named('mock'),
+        isolate: true,
+        experimental: { viteModuleRunner: true },
+      },
       { name: 'long', include: named('long'), testTimeout: 60_000 },
       // Long tests that mostly wait for timers. CI runs them beside the others, in processes of their own.
       { name: 'waiting', include: named('waiting'), testTimeout: 60_000 },

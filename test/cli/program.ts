@@ -6,8 +6,8 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { runCli } from '../../src/cli/app.ts';
+import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { freePorts } from '../support/process-ports.ts';
-import { COMPILE_CACHE } from '../support/process-program.ts';
 import { RunningProgram } from '../support/running-program.ts';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));

@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { COMPILE_CACHE } from './process-program.ts';
+import { COMPILE_CACHE } from './compile-cache.ts';
 import { until, WaitError } from './process-wait.ts';
 import { RunningProgram } from './running-program.ts';
 

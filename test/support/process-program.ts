@@ -13,9 +13,6 @@ import { removeDirectory } from './process-ports.ts';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
-/** The variable with which the programs of the build share their compiled code. */
-export const COMPILE_CACHE = { NODE_COMPILE_CACHE: join(root, '.cache', 'compiled') };
-
 let bundled: Promise<string> | null = null;
 
 /** Program and first arguments; etcd's flags follow. */

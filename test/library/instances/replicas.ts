@@ -2,8 +2,8 @@
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import { COMPILE_CACHE } from '../../support/compile-cache.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
-import { COMPILE_CACHE } from '../../support/process-program.ts';
 import { until } from '../../support/process-wait.ts';
 import { RunningProgram } from '../../support/running-program.ts';
 

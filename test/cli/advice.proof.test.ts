@@ -4,9 +4,6 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { LocalServer } from '../support/local-server.ts';
-import { MemberProcess } from '../support/process-member.ts';
-import { freePorts } from '../support/process-ports.ts';
-import { serverCommand } from '../support/process-program.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
 import { KEEP_REVISION, restoreArguments } from '../support/snapshots.ts';
@@ -63,8 +60,7 @@ test('members that were restored separately, and then a lost disk under another 
   expect(lost.output()).toContain('--initial-cluster-token differs');
   expect(lost.output()).not.toContain('--initial-cluster lists');
 
-  await lost.kill();
-  rmSync(lost.dataDir, { recursive: true });
+  await lost.loseDisk();
   lost.spawn();
   await lost.waitForOutput('stop it, and start it with --initial-cluster-state existing');
   await lost.kill();
@@ -85,11 +81,8 @@ test('a backup without a quorum, and the replacement of a dead member', async ()
   await cluster.restart(1);
   expect((await save('--timeout=30s')).stderr).not.toContain('may be old');
 
-  const [clientUrl, peerUrl] = (await freePorts(2)).map(port => `http://127.0.0.1:${port}`) as [
-    string,
-    string,
-  ];
-  const add = () => on(cluster, 'member', 'add', 'd', peerUrl, '--learner', '-o', 'json');
+  const added = await cluster.newcomer('d');
+  const add = () => on(cluster, 'member', 'add', 'd', added.peerUrl, '--learner', '-o', 'json');
   expect(await add()).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('kontiki member remove'),
@@ -99,18 +92,10 @@ test('a backup without a quorum, and the replacement of a dead member', async ()
 
   const promote = () => on(cluster, 'member', 'promote', 'd');
   expect((await promote()).stderr).toMatch(new RegExp(`has not started.*${id}`, 's'));
-  const dataDir = join(cluster.directory, 'd');
-  const flags = { name: 'd', dataDir, clientUrl, peerUrl, initialCluster, token: 'any' };
-  const launch = { command: await serverCommand(), flags, extraFlags: [], environment: {} };
-  const added = new MemberProcess(launch, cluster.directory);
-  try {
-    added.spawn(['--initial-cluster-state=existing']);
-    await added.waitForOutput('ready to serve client requests', 60_000);
-    await until('d votes', async () => (await promote()).code === 0, 60_000);
-    await healthy(cluster);
-  } finally {
-    await added.kill();
-  }
+  added.change({ initialCluster }).spawn(['--initial-cluster-state=existing']);
+  await added.waitForOutput('ready to serve client requests', 60_000);
+  await until('d votes', async () => (await promote()).code === 0, 60_000);
+  await healthy(cluster);
 });
 
 test('an outvoted member, and only one other that is left', async () => {

@@ -1,10 +1,11 @@
-// One server process: started, killed, paused and restarted with the same flags, data and ports. Its
+// One server process: started, killed, paused and restarted, with the same flags unless a test changes them. Its
 // output goes to a file that outlives each run, so that a failed test can show all of it.
 
 import { spawn } from 'node:child_process';
-import { closeSync, openSync, readFileSync, statSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { COMPILE_CACHE } from './compile-cache.ts';
+import { removeDirectory } from './process-ports.ts';
 import { until, WaitError } from './process-wait.ts';
 import { RunningProgram } from './running-program.ts';
 
@@ -29,28 +30,39 @@ export interface MemberLaunch {
   readonly environment: Readonly<Record<string, string>>;
 }
 
+export type MemberChange = Partial<MemberFlags & Pick<MemberLaunch, 'command' | 'extraFlags'>>;
+
 export class MemberProcess {
-  readonly name: string;
-  /** host:port */
-  readonly endpoint: string;
-  readonly clientUrl: string;
-  readonly peerUrl: string;
-  readonly dataDir: string;
   readonly logFile: string;
-  readonly #launch: MemberLaunch;
+  #launch: MemberLaunch;
   #program: RunningProgram | undefined;
   #paused = false;
   #startedAtByte = 0;
 
   constructor(launch: MemberLaunch, logDirectory: string) {
-    const { name, clientUrl, peerUrl, dataDir } = launch.flags;
-    this.name = name;
-    this.clientUrl = clientUrl;
-    this.peerUrl = peerUrl;
-    this.endpoint = new URL(clientUrl).host;
-    this.dataDir = dataDir;
-    this.logFile = join(logDirectory, `${name}.log`);
+    this.logFile = join(logDirectory, `${launch.flags.name}.log`);
     this.#launch = launch;
+  }
+
+  get name(): string {
+    return this.#launch.flags.name;
+  }
+
+  get dataDir(): string {
+    return this.#launch.flags.dataDir;
+  }
+
+  get clientUrl(): string {
+    return this.#launch.flags.clientUrl;
+  }
+
+  get peerUrl(): string {
+    return this.#launch.flags.peerUrl;
+  }
+
+  /** host:port */
+  get endpoint(): string {
+    return new URL(this.clientUrl).host;
   }
 
   get isRunning(): boolean {
@@ -65,6 +77,22 @@ export class MemberProcess {
   get pid(): number {
     if (!this.isRunning) throw new Error(`${this.name} does not run`);
     return this.#program!.child.pid!;
+  }
+
+  /** Takes effect at the next start: a new address, another list of members, or another release. */
+  change(change: MemberChange): this {
+    const {
+      command = this.#launch.command,
+      extraFlags = this.#launch.extraFlags,
+      ...flags
+    } = change;
+    this.#launch = {
+      ...this.#launch,
+      command,
+      extraFlags,
+      flags: { ...this.#launch.flags, ...flags },
+    };
+    return this;
   }
 
   /** Starts the program; it need not be ready yet. `more` flags are for this run only. */
@@ -85,6 +113,12 @@ export class MemberProcess {
   /** SIGKILL: no chance to flush anything. Resolves when the process is gone. */
   async kill(): Promise<void> {
     await this.#program?.kill();
+  }
+
+  /** Kills the process and removes its data. */
+  async loseDisk(): Promise<void> {
+    await this.kill();
+    removeDirectory(this.dataDir);
   }
 
   /** SIGTERM and the exit code; SIGKILL and a WaitError if it does not end in time. */
@@ -128,6 +162,7 @@ export class MemberProcess {
 
   /** The end of all its output, for people. */
   tail(): string {
+    if (!existsSync(this.logFile)) return `--- ${this.name} has not started`;
     const text = readFileSync(this.logFile).toString().slice(-LOG_SHOWN_CHARS);
     return `--- ${this.name} (${this.logFile})\n${text}`;
   }

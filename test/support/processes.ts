@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { StatusResponse } from '../../src/etcd/api/maintenance.ts';
 import { EtcdClient } from '../../src/etcd/client/client.ts';
-import { MemberProcess } from './process-member.ts';
+import { type MemberChange, MemberProcess } from './process-member.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from './process-ports.ts';
 import { serverCommand } from './process-program.ts';
 import { Relay } from './process-relay.ts';
@@ -14,6 +14,8 @@ import { until, WaitError } from './process-wait.ts';
 
 const READY_MS_MAX = 30_000;
 const STATUS_MS = 1000;
+
+const url = (port: number) => `http://127.0.0.1:${port}`;
 
 export interface ClusterOptions {
   readonly size?: number;
@@ -39,6 +41,7 @@ export class ProcessCluster implements AsyncDisposable {
   readonly directory: string;
   readonly members: readonly MemberProcess[];
   readonly relays: readonly Relay[];
+  readonly #newcomers: MemberProcess[] = [];
   readonly #nodeFlags: (member: number) => readonly string[];
   readonly #ownsDirectory: boolean;
   readonly #probe: EtcdClient;
@@ -78,7 +81,6 @@ export class ProcessCluster implements AsyncDisposable {
     const ports = options.ports ?? (await freePorts(2 * size));
     const directory = options.directory ?? temporaryDirectory();
     mkdirSync(directory, { recursive: true });
-    const url = (port: number) => `http://127.0.0.1:${port}`;
     const names = Array.from({ length: size }, (_, i) => `n${i + 1}`);
     const { peerScheme = 'http' } = options;
     const listens = names.map((_, i) => `127.0.0.1:${ports[size + i]}`);
@@ -118,6 +120,23 @@ export class ProcessCluster implements AsyncDisposable {
     return member;
   }
 
+  /** A server of today's build that is no member and does not run yet. It has no number, and ends with the cluster. */
+  async newcomer(name: string, change: MemberChange = {}): Promise<MemberProcess> {
+    const [clientUrl, peerUrl] = (await freePorts(2)).map(url) as [string, string];
+    const flags = {
+      name,
+      dataDir: join(this.directory, `${name}.etcd`),
+      clientUrl,
+      peerUrl,
+      initialCluster: `${name}=${peerUrl}`,
+      token: 'another-token',
+    };
+    const launch = { command: await serverCommand(), flags, extraFlags: [], environment: {} };
+    const newcomer = new MemberProcess(launch, this.directory).change(change);
+    this.#newcomers.push(newcomer);
+    return newcomer;
+  }
+
   spawn(number: number): void {
     this.member(number).spawn([], this.#nodeFlags(number));
   }
@@ -127,7 +146,7 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   async killAll(): Promise<void> {
-    await Promise.all(this.members.map(member => member.kill()));
+    await Promise.all([...this.members, ...this.#newcomers].map(member => member.kill()));
   }
 
   /** Starts a member that is down, and waits until it answers with a leader. */
@@ -145,10 +164,10 @@ export class ProcessCluster implements AsyncDisposable {
   /** Waits until the member answers a health check, which includes a linearizable read. */
   async serving(number: number, timeoutMs = READY_MS_MAX): Promise<void> {
     const member = this.member(number);
-    const url = `${member.clientUrl}/health`;
+    const health = `${member.clientUrl}/health`;
     const isHealthy = async () => {
       if (!member.isRunning) return 'ended';
-      const response = await fetch(url, { signal: AbortSignal.timeout(STATUS_MS) });
+      const response = await fetch(health, { signal: AbortSignal.timeout(STATUS_MS) });
       return response.ok ? 'healthy' : null;
     };
     const state = await until(`${member.name} is healthy`, isHealthy, timeoutMs);
@@ -188,7 +207,7 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   logs(): string {
-    return this.members.map(member => member.tail()).join('\n');
+    return [...this.members, ...this.#newcomers].map(member => member.tail()).join('\n');
   }
 
   /** Runs a check; if it fails, the logs of all members go to the console. */

@@ -2,11 +2,10 @@
 // a volume that is kept, and a new --initial-cluster reaches the running pods one at a time, the highest ordinal first.
 
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
-import { MemberProcess } from './process-member.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from './process-ports.ts';
+import type { MemberProcess } from './process-member.ts';
 import { serverCommand } from './process-program.ts';
 import { until, WaitError } from './process-wait.ts';
+import { ProcessCluster } from './processes.ts';
 
 const PODS_MAX = 5;
 const READY_MS = 90_000;
@@ -20,39 +19,35 @@ export interface StatefulSetOptions {
 export class StatefulSet implements AsyncDisposable {
   /** The flags of the pods that are created from now on. */
   readonly flags: string[];
-  readonly #directory = temporaryDirectory();
+  readonly #cluster: ProcessCluster;
   readonly #command: readonly string[];
-  readonly #ports: readonly number[];
-
-  readonly #peerScheme: string;
-  /** By ordinal, with the number of replicas in the pod's --initial-cluster. */
-  readonly #pods = new Map<
-    number,
-    { readonly process: MemberProcess; readonly replicas: number }
-  >();
+  /** The number of replicas in the --initial-cluster of each pod that exists, by ordinal. */
+  readonly #pods = new Map<number, number>();
 
   private constructor(
+    cluster: ProcessCluster,
     command: readonly string[],
-    ports: readonly number[],
     options: StatefulSetOptions,
   ) {
+    this.#cluster = cluster;
     this.#command = command;
-    this.#ports = ports;
-    this.flags = ['--auto-members', ...(options.flags?.(this.#directory) ?? [])];
-    this.#peerScheme = options.peerScheme ?? 'http';
+    this.flags = ['--auto-members', ...(options.flags?.(cluster.directory) ?? [])];
+    for (const [n, pod] of cluster.members.entries()) pod.change({ name: `m${n}` });
   }
 
   static async create(options: StatefulSetOptions = {}): Promise<StatefulSet> {
-    return new StatefulSet(await serverCommand(), await freePorts(2 * PODS_MAX), options);
+    const { peerScheme = 'http' } = options;
+    const cluster = await ProcessCluster.create({ size: PODS_MAX, peerScheme });
+    return new StatefulSet(cluster, await serverCommand(), options);
   }
 
   /** The client addresses of all pods, whether they exist or not. */
   get endpoints(): string[] {
-    return ordinals(PODS_MAX).map(n => `127.0.0.1:${this.#ports[n]}`);
+    return this.#cluster.endpoints;
   }
 
   pod(n: number): MemberProcess {
-    return this.#pods.get(n)!.process;
+    return this.#cluster.member(n);
   }
 
   /** Sets `replicas` and the pods' list, and resolves when the rollout is complete. */
@@ -60,7 +55,7 @@ export class StatefulSet implements AsyncDisposable {
     await Promise.all([...this.#pods.keys()].filter(n => n >= replicas).map(n => this.delete(n)));
     for (const n of ordinals(replicas)) if (!this.#pods.has(n)) this.create(n, replicas);
     for (const n of ordinals(replicas).reverse()) {
-      if (this.#pods.get(n)!.replicas !== replicas) {
+      if (this.#pods.get(n) !== replicas) {
         await this.delete(n);
         this.create(n, replicas);
       }
@@ -70,26 +65,13 @@ export class StatefulSet implements AsyncDisposable {
 
   /** @param released The command of a release without automatic membership. */
   create(n: number, replicas: number, released?: readonly string[]): void {
-    const peerUrl = (i: number) => `${this.#peerScheme}://127.0.0.1:${this.#ports[PODS_MAX + i]}`;
-    const flags = {
-      name: `m${n}`,
-      dataDir: join(this.#directory, `m${n}`),
-      clientUrl: `http://${this.endpoints[n]}`,
-      peerUrl: peerUrl(n),
-      initialCluster: ordinals(replicas)
-        .map(i => `m${i}=${peerUrl(i)}`)
-        .join(','),
-      token: 'stateful-set',
-    };
-    const launch = {
-      command: released ?? this.#command,
-      flags,
-      extraFlags: released ? [] : [...this.flags],
-      environment: {},
-    };
-    const process = new MemberProcess(launch, this.#directory);
-    this.#pods.set(n, { process, replicas });
-    process.spawn();
+    const listed = this.#cluster.members.slice(0, replicas);
+    const initialCluster = listed.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
+    const extraFlags = released ? [] : [...this.flags];
+    this.#pods.set(n, replicas);
+    this.pod(n)
+      .change({ command: released ?? this.#command, initialCluster, extraFlags })
+      .spawn();
   }
 
   async delete(n: number): Promise<void> {
@@ -110,8 +92,7 @@ export class StatefulSet implements AsyncDisposable {
       return (await fetch(`${this.pod(n).clientUrl}/readyz`)).ok;
     };
     await until(`m${n} is ready`, isReady, READY_MS).catch(error => {
-      const logs = [...this.#pods.values()].map(({ process }) => process.tail());
-      throw new WaitError([error.message, ...logs].join('\n'));
+      throw new WaitError(`${error.message}\n${this.#cluster.logs()}`);
     });
   }
 
@@ -127,8 +108,7 @@ export class StatefulSet implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#pods.values()].map(({ process }) => process.kill()));
-    removeDirectory(this.#directory);
+    await this.#cluster.stop();
   }
 }
 

@@ -1,13 +1,11 @@
 // Members that lose their disks, move, or were away while others were replaced; and a quorum that is gone
 // for good. What was acknowledged stays, and writes resume once there is a quorum.
 
-import { cpSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { runHere } from '../../cli/program.ts';
-import { MemberProcess } from '../../support/process-member.ts';
 import { freePorts } from '../../support/process-ports.ts';
-import { serverCommand } from '../../support/process-program.ts';
 import { pause, until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 
@@ -63,11 +61,6 @@ class Story {
     );
   }
 
-  async loseDisk(member: number): Promise<void> {
-    await this.cluster.kill(member);
-    rmSync(this.cluster.member(member).dataDir, { recursive: true });
-  }
-
   /** The member votes again. */
   async isBack(member: number): Promise<void> {
     await this.cluster.serving(member);
@@ -85,7 +78,7 @@ test.concurrent('a member without its disk founds nothing while another is down,
   await using story = await Story.start(3);
   const { cluster, client } = story;
   await cluster.kill(2);
-  await story.loseDisk(1);
+  await story.cluster.member(1).loseDisk();
   cluster.spawn(1);
   await cluster.member(1).waitForOutput('waiting to join a cluster');
   await expect(client.put('lonely', 'v', { deadlineMs: 1000 })).rejects.toThrow();
@@ -124,7 +117,7 @@ test.concurrent('members that all come back at new addresses find each other, al
         .join() === [...urls].sort().join()
     );
   });
-  await story.loseDisk(2);
+  await story.cluster.member(2).loseDisk();
   spawn(2);
   await story.isBack(2);
   await cluster.kill(0);
@@ -139,7 +132,7 @@ test.concurrent('a member that was away while another was replaced twice finds i
   const { cluster } = story;
   await cluster.kill(4);
   for (let times = 0; times < 2; times++) {
-    await story.loseDisk(1);
+    await story.cluster.member(1).loseDisk();
     cluster.spawn(1);
     await story.isBack(1);
     await story.write(5);
@@ -162,34 +155,19 @@ test.concurrent('a copy of a member stays outside while its original is there', 
   const dataDir = `${original.dataDir}.copy`;
   cpSync(original.dataDir, dataDir, { recursive: true });
   await cluster.restart(2);
-  const [clientUrl, listen] = (await freePorts(2)).map(port => `http://127.0.0.1:${port}`);
-  const { peerUrl } = original;
-  const flags = {
-    name: 'copy',
-    dataDir,
-    clientUrl: clientUrl!,
-    peerUrl,
-    initialCluster: '',
-    token: '',
-  };
-  const extraFlags = ['--listen-peer-urls', listen!];
-  const launch = { command: await serverCommand(), flags, extraFlags, environment: {} };
-  const copy = new MemberProcess(launch, cluster.directory);
-  try {
-    copy.spawn();
-    await copy.waitForOutput(FENCED, 45_000);
-    await cluster.kill(1);
-    await story.writesResume();
-    // The copy tries again and again meanwhile.
-    for (let round = 0; round < 8; round++) {
-      await story.write(10);
-      await pause(500);
-    }
-    await story.expectAll();
-    expect(original.output()).not.toContain(FENCED);
-  } finally {
-    await copy.kill();
+  const copy = await cluster.newcomer('copy', { dataDir, initialCluster: '', token: '' });
+  const listen = copy.peerUrl;
+  copy.change({ peerUrl: original.peerUrl }).spawn(['--listen-peer-urls', listen]);
+  await copy.waitForOutput(FENCED, 45_000);
+  await cluster.kill(1);
+  await story.writesResume();
+  // The copy tries again and again meanwhile.
+  for (let round = 0; round < 8; round++) {
+    await story.write(10);
+    await pause(500);
   }
+  await story.expectAll();
+  expect(original.output()).not.toContain(FENCED);
 });
 
 test.concurrent('members without volumes keep all data when each restart waits until the last member is ready', {
@@ -198,7 +176,7 @@ test.concurrent('members without volumes keep all data when each restart waits u
   await using story = await Story.start(3);
   const { cluster } = story;
   for (const member of cluster.members.keys()) {
-    await story.loseDisk(member);
+    await story.cluster.member(member).loseDisk();
     cluster.spawn(member);
     const probe = `http://${cluster.endpoints[member]}/readyz`;
     await until(`${probe} says yes`, () =>
@@ -256,7 +234,7 @@ test.concurrent('the data of one member goes on alone when a person says so, and
   for (const member of [0, 2]) cluster.spawn(member);
   await cluster.serving(0);
   for (const member of [1, 2]) {
-    await story.loseDisk(member);
+    await story.cluster.member(member).loseDisk();
     cluster.spawn(member);
     await story.isBack(member);
   }

@@ -1,14 +1,12 @@
-// Four server processes with one kind of peer security and one kind of client authentication. The first three bootstrap
-// the cluster; the fourth is there to be added.
+// A ProcessCluster of four servers with one kind of peer security and one kind of client authentication. The first three
+// bootstrap the cluster; the fourth is there to be added.
 
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { runHere } from '../../cli/program.ts';
 import { ask, type Door, type Json, signedIn } from '../../support/json-calls.ts';
-import { MemberProcess } from '../../support/process-member.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import type { MemberProcess } from '../../support/process-member.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { serverCommand } from '../../support/process-program.ts';
 import { until } from '../../support/process-wait.ts';
+import { ProcessCluster } from '../../support/processes.ts';
 import {
   type ClientAuth,
   type ClientSetup,
@@ -20,47 +18,48 @@ import {
 
 export const WAIT_MS = 60_000;
 
-export interface Server {
-  readonly name: string;
-  readonly dataDir: string;
-  /** Plain HTTP; callers without credentials use it. */
-  readonly endpoint: string;
-  /** The endpoint for root: one with TLS where a certificate names the user. */
-  readonly rootEndpoint: string;
-  peerUrl: string;
-  process: MemberProcess | null;
-}
-
-export class SecuredCluster implements AsyncDisposable {
-  readonly directory = temporaryDirectory();
+export class SecuredCluster {
+  readonly processes: ProcessCluster;
   readonly peer: PeerSetup;
   readonly client: ClientSetup;
-  readonly servers: readonly [Server, Server, Server, Server];
   /** The servers that are members now. */
-  members: Server[];
+  members: MemberProcess[];
   token = 'first';
+  /** Root calls a port with TLS where a certificate names the user. All other calls use the plain `endpoint`. */
+  readonly #rootEndpoints = new Map<MemberProcess, string>();
   #rootToken: Door['metadata'];
 
-  private constructor(peer: PeerSecurity, auth: ClientAuth, ports: number[]) {
-    this.peer = peerSetup(peer, this.directory);
-    this.client = clientSetup(auth, this.directory);
-    const server = (name: string): Server => {
-      const [endpoint, secure, peers] = ports.splice(0, 3).map(port => `127.0.0.1:${port}`);
-      return {
-        name,
-        dataDir: join(this.directory, name),
-        endpoint: endpoint!,
-        rootEndpoint: this.client.tls ? secure! : endpoint!,
-        peerUrl: `${this.peer.scheme}://${peers}`,
-        process: null,
-      };
-    };
-    this.servers = [server('n1'), server('n2'), server('n3'), server('n4')];
-    this.members = this.servers.slice(0, 3);
+  private constructor(
+    processes: ProcessCluster,
+    peer: PeerSecurity,
+    auth: ClientAuth,
+    ports: number[],
+  ) {
+    this.processes = processes;
+    this.peer = peerSetup(peer, processes.directory);
+    this.client = clientSetup(auth, processes.directory);
+    this.members = processes.members.slice(0, 3);
+    for (const [i, server] of processes.members.entries()) {
+      const secure = `127.0.0.1:${ports[i]}`;
+      const extraFlags = [...this.peer.flags, ...this.client.serverFlags];
+      if (this.client.tls)
+        extraFlags.push('--listen-client-urls', `${server.clientUrl},https://${secure}`);
+      server.change({ peerUrl: server.peerUrl.replace('http', this.peer.scheme), extraFlags });
+      this.#rootEndpoints.set(server, this.client.tls ? secure : server.endpoint);
+    }
   }
 
   static async create(peer: PeerSecurity, auth: ClientAuth): Promise<SecuredCluster> {
-    return new SecuredCluster(peer, auth, await freePorts(12));
+    return new SecuredCluster(
+      await ProcessCluster.create({ size: 4 }),
+      peer,
+      auth,
+      await freePorts(4),
+    );
+  }
+
+  server(number: number): MemberProcess {
+    return this.processes.member(number);
   }
 
   get initialCluster(): string {
@@ -68,29 +67,24 @@ export class SecuredCluster implements AsyncDisposable {
   }
 
   /** Resolves once the server has logged that it is ready. `program` defaults to today's build. */
-  async start(server: Server, more: readonly string[] = [], program?: string): Promise<void> {
+  async start(
+    server: MemberProcess,
+    more: readonly string[] = [],
+    program?: string,
+  ): Promise<void> {
     const command = program ? [process.execPath, program, 'serve'] : await serverCommand();
-    const { name, dataDir, peerUrl, endpoint, rootEndpoint } = server;
-    const clientUrl = `http://${endpoint}`;
     const { initialCluster, token } = this;
-    const flags = { name, dataDir, peerUrl, clientUrl, initialCluster, token };
-    const extraFlags = [...this.peer.flags, ...this.client.serverFlags, ...more];
-    if (this.client.tls)
-      extraFlags.push('--listen-client-urls', `${clientUrl},https://${rootEndpoint}`);
-    const launch = { command, flags, extraFlags, environment: {} };
-    server.process = new MemberProcess(launch, this.directory);
-    server.process.spawn();
-    await server.process.waitForOutput('ready to serve', WAIT_MS);
-  }
-
-  async loseDisk(server: Server): Promise<void> {
-    await server.process!.kill();
-    rmSync(server.dataDir, { recursive: true });
+    server.change({ command, initialCluster, token }).spawn(more);
+    await server.waitForOutput('ready to serve', WAIT_MS);
   }
 
   /** One call as root, who signs in when the server asks for that. Resolves to an error as well. */
-  async askAsRoot(server: Server, route: string, request: object = {}): Promise<Json> {
-    const door: Door = { way: 'gRPC', endpoint: server.rootEndpoint, tls: this.client.tls };
+  async askAsRoot(server: MemberProcess, route: string, request: object = {}): Promise<Json> {
+    const door: Door = {
+      way: 'gRPC',
+      endpoint: this.#rootEndpoints.get(server)!,
+      tls: this.client.tls,
+    };
     const answer = await ask({ ...door, metadata: this.#rootToken ?? {} }, route, request);
     if (!/auth token|user name is empty|revision of auth store/.test(answer.message ?? ''))
       return answer;
@@ -99,7 +93,7 @@ export class SecuredCluster implements AsyncDisposable {
   }
 
   /** Repeats the call until it succeeds, or fails with `done`: an earlier attempt has taken effect. */
-  call(server: Server, route: string, request: object = {}, done?: RegExp): Promise<Json> {
+  call(server: MemberProcess, route: string, request: object = {}, done?: RegExp): Promise<Json> {
     const attempt = async () => {
       const answer = await this.askAsRoot(server, route, request);
       if ('code' in answer && !done?.test(answer.message)) throw new Error(answer.message);
@@ -108,28 +102,13 @@ export class SecuredCluster implements AsyncDisposable {
     return until(`${route} succeeds at ${server.name}`, attempt, WAIT_MS);
   }
 
-  async idOf(server: Server): Promise<string> {
+  async idOf(server: MemberProcess): Promise<string> {
     return (await this.call(server, 'maintenance/status')).header.member_id;
-  }
-
-  /** Runs a `kontiki` command; throws when it fails. */
-  async run(...args: string[]): Promise<void> {
-    const { code, stdout, stderr } = await runHere(args);
-    if (code !== 0) throw new Error(`kontiki ${args.join(' ')}: ${stdout}${stderr}`);
   }
 
   /** The flags with which a command calls the members as root. */
   get commandFlags(): string[] {
-    const endpoints = this.members.map(({ rootEndpoint }) => rootEndpoint).join();
+    const endpoints = this.members.map(member => this.#rootEndpoints.get(member)).join();
     return ['--endpoints', endpoints, '--timeout', `${WAIT_MS}ms`, ...this.client.rootFlags];
-  }
-
-  logs(): string {
-    return this.servers.map(server => server.process?.tail() ?? '').join('\n');
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.servers.map(server => server.process?.kill()));
-    removeDirectory(this.directory);
   }
 }

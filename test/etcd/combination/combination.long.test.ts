@@ -38,8 +38,8 @@ async function observe(
   const cluster = await SecuredCluster.create(peer, auth);
   await using observers = new Observers(cluster);
   // Disposed first, which ends the calls that the observers wait for.
-  await using _cluster = cluster;
-  try {
+  await using processes = cluster.processes;
+  await processes.explain(async () => {
     await bootstrap(cluster, observers, program);
     await observers.verify('bootstrap');
     for (const [name, operation] of Object.entries(operations)) {
@@ -47,10 +47,7 @@ async function observe(
       await operation(cluster);
       await observers.verify(name);
     }
-  } catch (error) {
-    console.error(cluster.logs());
-    throw error;
-  }
+  });
 }
 
 describe.runIf(hasOpenssl())('no stale or open answers', { timeout: 300_000 }, () => {

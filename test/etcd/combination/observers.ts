@@ -2,8 +2,9 @@
 
 import { expect } from 'vitest';
 import { ask, b64, type Json } from '../../support/json-calls.ts';
+import type { MemberProcess } from '../../support/process-member.ts';
 import { pause, until } from '../../support/process-wait.ts';
-import { type SecuredCluster, type Server, WAIT_MS } from './cluster.ts';
+import { type SecuredCluster, WAIT_MS } from './cluster.ts';
 
 /** A process is asked often until its first answer to root, for that is when it could show its past. */
 const POLL_MS = { starting: 40, serving: 400 };
@@ -22,14 +23,15 @@ export class Observers implements AsyncDisposable {
   /** Keys that all members have had. */
   readonly #keys: string[] = [];
   readonly #violations = new Set<string>();
-  readonly #answered = new Set<Server>();
-  readonly #serving = new WeakSet<object>();
+  readonly #answered = new Set<MemberProcess>();
+  /** Process ids. */
+  readonly #serving = new Set<number>();
   readonly #loops: Promise<void>[];
   #isOver = false;
 
   constructor(cluster: SecuredCluster) {
     this.#cluster = cluster;
-    this.#loops = cluster.servers.flatMap(server => [
+    this.#loops = cluster.processes.members.flatMap(server => [
       this.#repeat(server, () => this.#read(server)),
       this.#repeat(server, round => this.#callAsStranger(server, round)),
     ]);
@@ -52,27 +54,27 @@ export class Observers implements AsyncDisposable {
     expect([...this.#violations], operation).toEqual([]);
   }
 
-  async #repeat(server: Server, call: (round: number) => Promise<void>): Promise<void> {
+  async #repeat(server: MemberProcess, call: (round: number) => Promise<void>): Promise<void> {
     for (let round = 0; !this.#isOver; round++) {
-      if (server.process?.isRunning) await call(round);
-      const isServing = server.process !== null && this.#serving.has(server.process);
+      if (server.isRunning) await call(round);
+      const isServing = server.isRunning && this.#serving.has(server.pid);
       await pause(isServing ? POLL_MS.serving : POLL_MS.starting);
     }
   }
 
-  async #read(server: Server): Promise<void> {
+  async #read(server: MemberProcess): Promise<void> {
     const expected = [...this.#keys];
-    const process = server.process!;
+    const { pid } = server;
     const answer = await this.#cluster.askAsRoot(server, 'kv/range', RANGE);
     if ('code' in answer) return;
     this.#answered.add(server);
     const found = (answer.kvs ?? []).map(({ key }: Json) => key);
     for (const key of expected.filter(key => !found.includes(key)))
       this.#violations.add(`${server.name} missed ${atob(key)}`);
-    if (found.length >= expected.length) this.#serving.add(process);
+    if (found.length >= expected.length) this.#serving.add(pid);
   }
 
-  async #callAsStranger({ name, endpoint }: Server, round: number): Promise<void> {
+  async #callAsStranger({ name, endpoint }: MemberProcess, round: number): Promise<void> {
     if (!this.isAuthOn) return;
     const [route, request] = STRANGERS_CALLS[round % STRANGERS_CALLS.length]!;
     const answer = await ask({ way: 'gRPC', endpoint }, route, request);

@@ -1,12 +1,13 @@
 // The membership operations, each done as the manual describes it.
 
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { runHere, succeeds } from '../../cli/program.ts';
 import { b64, type Json } from '../../support/json-calls.ts';
+import type { MemberProcess } from '../../support/process-member.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
-import { type SecuredCluster, type Server, WAIT_MS } from './cluster.ts';
+import { type SecuredCluster, WAIT_MS } from './cluster.ts';
 import type { Observers } from './observers.ts';
 
 type Operation = (cluster: SecuredCluster) => Promise<void>;
@@ -15,6 +16,8 @@ const EXISTING = ['--initial-cluster-state', 'existing'];
 /** Enough data before `auth enable` that a new member needs several appends to get past it. */
 const BALLAST = { puts: 6, value: b64('x'.repeat(700_000)) };
 
+const kontiki = (...args: string[]) => succeeds(runHere(args));
+
 /** `program` is a released build to bootstrap with. */
 export async function bootstrap(
   cluster: SecuredCluster,
@@ -22,7 +25,7 @@ export async function bootstrap(
   program?: string,
 ): Promise<void> {
   await Promise.all(cluster.members.map(member => cluster.start(member, [], program)));
-  const [first] = cluster.servers;
+  const first = cluster.server(0);
   await observers.mark('before authentication');
   for (let i = 0; i < BALLAST.puts; i++)
     await cluster.call(first, 'kv/put', { key: b64(`ballast/${i}`), value: BALLAST.value });
@@ -38,19 +41,19 @@ export async function bootstrap(
 /** In the order in which they run on one cluster. */
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
   async add(cluster) {
-    await addMember(cluster, cluster.servers[3], { isLearner: true });
+    await addMember(cluster, cluster.server(3), { isLearner: true });
   },
 
   async promote(cluster) {
-    const request = { ID: await cluster.idOf(cluster.servers[3]) };
-    await cluster.call(cluster.servers[0], 'cluster/member/promote', request, /is a learner/);
+    const request = { ID: await cluster.idOf(cluster.server(3)) };
+    await cluster.call(cluster.server(0), 'cluster/member/promote', request, /is a learner/);
     await expectVoters(cluster);
   },
 
   async 'replace after a lost disk'(cluster) {
-    const lost = cluster.servers[1];
+    const lost = cluster.server(1);
     const id = await cluster.idOf(lost);
-    await cluster.loseDisk(lost);
+    await lost.loseDisk();
     if (hasOwnKeys(cluster)) {
       await removeMember(cluster, lost, id);
       await addMember(cluster, lost);
@@ -59,27 +62,26 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
 
   async move(cluster) {
-    const [first, , moving] = cluster.servers;
+    const moving = cluster.server(2);
     const peerUrl = `${cluster.peer.scheme}://127.0.0.1:${await freePorts(1)}`;
     const request = { ID: await cluster.idOf(moving), peerURLs: [peerUrl] };
-    await cluster.call(first, 'cluster/member/update', request);
-    await moving.process!.terminate();
-    moving.peerUrl = peerUrl;
-    await cluster.start(moving);
+    await cluster.call(cluster.server(0), 'cluster/member/update', request);
+    await moving.terminate();
+    await cluster.start(moving.change({ peerUrl }));
     await expectVoters(cluster);
   },
 
   async remove(cluster) {
-    const leaving = cluster.servers[3];
+    const leaving = cluster.server(3);
     await removeMember(cluster, leaving, await cluster.idOf(leaving));
-    await until('the removed member ends', () => !leaving.process!.isRunning, WAIT_MS);
+    await until('the removed member ends', () => !leaving.isRunning, WAIT_MS);
     await expectVoters(cluster);
   },
 
   async restore(cluster) {
-    const file = join(cluster.directory, 'backup.db');
-    await cluster.run('snapshot', 'save', file, ...cluster.commandFlags);
-    await Promise.all(cluster.members.map(member => cluster.loseDisk(member)));
+    const file = join(cluster.processes.directory, 'backup.db');
+    await kontiki('snapshot', 'save', file, ...cluster.commandFlags);
+    await Promise.all(cluster.members.map(member => member.loseDisk()));
     cluster.token = 'restored';
     const all = [
       '--initial-cluster',
@@ -89,19 +91,19 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     ];
     for (const { name, dataDir, peerUrl } of cluster.members) {
       const own = ['--name', name, '--data-dir', dataDir, '--initial-advertise-peer-urls', peerUrl];
-      await cluster.run('snapshot', 'restore', file, ...own, ...all, '--bump-revision=0');
+      await kontiki('snapshot', 'restore', file, ...own, ...all, '--bump-revision=0');
     }
     await Promise.all(cluster.members.map(member => cluster.start(member)));
     await expectVoters(cluster);
   },
 
   async recover(cluster) {
-    const [survivor, ...lost] = cluster.members as [Server, ...Server[]];
+    const [survivor, ...lost] = cluster.members as [MemberProcess, ...MemberProcess[]];
     const ids = await Promise.all(lost.map(member => cluster.idOf(member)));
-    await survivor.process!.terminate();
-    await Promise.all(lost.map(member => cluster.loseDisk(member)));
+    await survivor.terminate();
+    await Promise.all(lost.map(member => member.loseDisk()));
     const flags = ['--data-dir', survivor.dataDir, '--accept-data-loss', ...cluster.peer.flags];
-    await cluster.run('recover', ...flags);
+    await kontiki('recover', ...flags);
     await cluster.start(survivor);
     if (hasOwnKeys(cluster)) {
       for (const [i, member] of lost.entries()) await removeMember(cluster, member, ids[i]!);
@@ -114,10 +116,10 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
 /** A rolling restart from the released build to today's. */
 export async function upgrade(cluster: SecuredCluster): Promise<void> {
   for (const member of cluster.members) {
-    await member.process!.terminate();
+    await member.terminate();
     await cluster.start(member);
   }
-  await cluster.run('upgrade', '--finish', ...cluster.commandFlags);
+  await kontiki('upgrade', '--finish', ...cluster.commandFlags);
   await expectVoters(cluster);
 }
 
@@ -126,16 +128,24 @@ function hasOwnKeys({ peer }: SecuredCluster): boolean {
   return peer.flags.includes('--peer-auto-tls');
 }
 
-async function addMember(cluster: SecuredCluster, server: Server, options = {}): Promise<void> {
+async function addMember(
+  cluster: SecuredCluster,
+  server: MemberProcess,
+  options = {},
+): Promise<void> {
   const request = { peerURLs: [server.peerUrl], ...options };
-  await cluster.call(cluster.servers[0], 'cluster/member/add', request, /already exists/);
+  await cluster.call(cluster.server(0), 'cluster/member/add', request, /already exists/);
   cluster.members.push(server);
-  rmSync(server.dataDir, { recursive: true, force: true });
+  await server.loseDisk();
   await cluster.start(server, EXISTING);
 }
 
-async function removeMember(cluster: SecuredCluster, server: Server, id: string): Promise<void> {
-  await cluster.call(cluster.servers[0], 'cluster/member/remove', { ID: id }, /not found/);
+async function removeMember(
+  cluster: SecuredCluster,
+  server: MemberProcess,
+  id: string,
+): Promise<void> {
+  await cluster.call(cluster.server(0), 'cluster/member/remove', { ID: id }, /not found/);
   cluster.members = cluster.members.filter(member => member !== server);
 }
 

@@ -1,12 +1,10 @@
 // The members of a cluster of real processes, changed with the stock etcdctl as its manual says: what
 // `member add` prints is what the new member is started with.
 
-import { afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { Etcdctl, hasEtcdctl } from '../../support/process-etcdctl.ts';
-import { MemberProcess } from '../../support/process-member.ts';
-import { freePorts, removeDirectory } from '../../support/process-ports.ts';
-import { serverCommand } from '../../support/process-program.ts';
+import type { MemberProcess } from '../../support/process-member.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 import { onQuietMachine } from '../../support/proof.ts';
@@ -15,11 +13,6 @@ const installed = hasEtcdctl();
 /** An election, and the attempt of the client whose answer went with the removed leader. */
 const WRITE_PAUSE_MS_MAX = 5000;
 const cleanup: (() => Promise<unknown> | void)[] = [];
-let command: readonly string[];
-
-beforeAll(async () => {
-  command = await serverCommand();
-});
 
 afterEach(async () => {
   for (const close of cleanup.splice(0).reverse()) await close();
@@ -29,24 +22,6 @@ async function start(size: number): Promise<ProcessCluster> {
   const cluster = await ProcessCluster.start({ size, flags: ['--strict-reconfig-check'] });
   cleanup.push(() => cluster.stop());
   return cluster;
-}
-
-/** A member that is no part of `cluster` yet, with another token, of which `member add` says nothing. */
-async function newcomer(cluster: ProcessCluster, name: string): Promise<MemberProcess> {
-  const [clientPort, peerPort] = await freePorts(2);
-  const peerUrl = `http://127.0.0.1:${peerPort}`;
-  const flags = {
-    name,
-    dataDir: `${cluster.directory}/${name}.etcd`,
-    clientUrl: `http://127.0.0.1:${clientPort}`,
-    peerUrl,
-    initialCluster: `${name}=${peerUrl}`,
-    token: 'another-token',
-  };
-  const launch = { command, flags, extraFlags: [], environment: {} };
-  const member = new MemberProcess(launch, cluster.directory);
-  cleanup.push(() => member.kill());
-  return member;
 }
 
 /** Adds a member and starts it with the settings that etcdctl prints. */
@@ -110,7 +85,7 @@ describe.skipIf(!installed)('etcdctl member', () => {
   }, async () => {
     const cluster = await start(1);
     const newcomers: MemberProcess[] = [];
-    for (const name of ['n2', 'n3', 'n4', 'n5']) newcomers.push(await newcomer(cluster, name));
+    for (const name of ['n2', 'n3', 'n4', 'n5']) newcomers.push(await cluster.newcomer(name));
     const all = [cluster.member(0), ...newcomers];
     const endpoints = all.map(({ endpoint }) => endpoint);
     const client = new EtcdClient({ endpoints, deadlineMs: 2000 });
@@ -122,8 +97,7 @@ describe.skipIf(!installed)('etcdctl member', () => {
       await votes(first, member.name);
     }
     const wiped = newcomers[1]!;
-    await wiped.kill();
-    removeDirectory(wiped.dataDir);
+    await wiped.loseDisk();
     const initialCluster = all.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
     wiped.spawn(['--initial-cluster', initialCluster, '--initial-cluster-state', 'existing']);
     await wiped.waitForOutput('ready to serve client requests');
@@ -156,7 +130,7 @@ describe.skipIf(!installed)('etcdctl member', () => {
   test('a learner is promoted once it has come, and not before', { timeout: 60_000 }, async () => {
     const cluster = await start(1);
     const ctl = new Etcdctl(cluster.member(0).endpoint);
-    const learner = await newcomer(cluster, 'l1');
+    const learner = await cluster.newcomer('l1');
     const urls = `--peer-urls=${learner.peerUrl}`;
     const printed = await ctl.ok(['member', 'add', 'l1', urls, '--learner']);
     const [, id] = /Member +(\w+) added/.exec(printed)!;

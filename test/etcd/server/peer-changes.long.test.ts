@@ -48,8 +48,7 @@ test('with --peer-auto-tls a member keeps its key, and a new key gets in only by
     await lost.waitForOutput('empty its --data-dir');
     expect((await cluster.status(2, 30_000)).raftIndex).toBe(0);
 
-    await lost.kill();
-    rmSync(lost.dataDir, { recursive: true });
+    await lost.loseDisk();
     lost.spawn(['--initial-cluster-token', 'another']);
     await first.waitForOutput('is not a member and has not been added');
     await lost.kill();

@@ -4,9 +4,8 @@
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';
-import { MemberProcess } from '../../support/process-member.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
-import { serverCommand } from '../../support/process-program.ts';
+import type { MemberChange, MemberProcess } from '../../support/process-member.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 import { onQuietMachine } from '../../support/proof.ts';
@@ -17,36 +16,14 @@ afterEach(async () => {
   for (const close of cleanup.splice(0).reverse()) await close();
 });
 
-interface Wishes {
-  readonly name?: string;
-  readonly dataDir?: string;
-  readonly clientUrl?: string;
-  readonly peerUrl?: string;
-  readonly initialCluster?: string;
-  readonly token?: string;
-}
-
-/** A member of its own, not started. */
-async function member(wishes: Wishes = {}): Promise<MemberProcess> {
-  const command = await serverCommand();
-  const directory = temporaryDirectory();
-  const [clientPort, peerPort] = (await freePorts(2)) as [number, number];
-  const peerUrl = wishes.peerUrl ?? `http://127.0.0.1:${peerPort}`;
-  const flags = {
-    name: 'm1',
-    dataDir: `${directory}/m1.etcd`,
-    clientUrl: `http://127.0.0.1:${clientPort}`,
-    peerUrl,
-    initialCluster: `m1=${peerUrl}`,
-    token: 'peers-test',
-    ...wishes,
-  };
-  const one = new MemberProcess({ command, flags, extraFlags: [], environment: {} }, directory);
-  cleanup.push(async () => {
-    await one.kill();
-    removeDirectory(directory);
-  });
-  return one;
+/** The only member of a cluster of its own, not started. */
+async function member(change: MemberChange = {}): Promise<MemberProcess> {
+  const cluster = await ProcessCluster.create({ size: 1 });
+  cleanup.push(() => cluster.stop());
+  const { peerUrl = cluster.member(0).peerUrl } = change;
+  return cluster
+    .member(0)
+    .change({ initialCluster: `n1=${peerUrl}`, token: 'peers-test', ...change });
 }
 
 /** Starts it, waits until it gives up, and gives what it said. */
@@ -121,8 +98,8 @@ describe('members of different clusters', () => {
 describe('flags that cannot be true', () => {
   test('two names with one peer URL', async () => {
     const one = await member();
-    const output = await refusal(one, ['--initial-cluster', `m1=${one.peerUrl},m2=${one.peerUrl}`]);
-    expect(output).toContain('--initial-cluster: m1 and m2 have the same URL');
+    const output = await refusal(one, ['--initial-cluster', `n1=${one.peerUrl},n2=${one.peerUrl}`]);
+    expect(output).toContain('--initial-cluster: n1 and n2 have the same URL');
   });
 
   test('a name that is not in the initial cluster', async () => {
@@ -133,7 +110,7 @@ describe('flags that cannot be true', () => {
 
   test('an advertised peer URL that is not in the initial cluster', async () => {
     const one = await member();
-    const output = await refusal(one, ['--initial-cluster', 'm1=http://127.0.0.1:1']);
+    const output = await refusal(one, ['--initial-cluster', 'n1=http://127.0.0.1:1']);
     expect(output).toContain('--initial-advertise-peer-urls');
   });
 

@@ -117,8 +117,7 @@ test('kills during a restore end in one cluster, which a wiped member later rejo
   expect(existsSync(importingDir(loader.dataDir))).toBe(false);
 
   await put(cluster, 'k', 'later');
-  await loader.kill();
-  rmSync(loader.dataDir, { recursive: true });
+  await loader.loseDisk();
   loader.spawn(restoreFlags(cluster));
   expect(await expectValue(cluster, 'later')).toBe(id);
 });

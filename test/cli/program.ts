@@ -14,7 +14,7 @@ const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
 function command(): string[] {
   if (process.env['KONTIKI_TEST_FROM_SOURCE'] === '1') {
-    return ['--import', 'tsx', join(root, 'src', 'cli', 'main.ts')];
+    return [join(root, 'src', 'cli', 'main.ts')];
   }
   const built = join(root, 'dist', 'cli', 'main.js');
   if (!existsSync(built)) throw new Error(`${built} is missing: run npm run build first`);

@@ -14,7 +14,7 @@ async function portsOfAnotherProcess(count: number): Promise<number[]> {
     import { freePorts } from ${JSON.stringify(new URL('process-ports.ts', import.meta.url))};
     console.log(JSON.stringify(await freePorts(${count})));
     process.stdin.resume();`;
-  const child = spawn(process.execPath, ['--import=tsx', '--input-type=module', '-e', program], {
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   onTestFinished(() => void child.kill('SIGKILL'));

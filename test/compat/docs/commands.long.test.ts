@@ -5,6 +5,7 @@ import { spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { COMPILE_CACHE } from '../../support/compile-cache.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { hasProgram } from '../../support/requirements.ts';
@@ -23,7 +24,10 @@ const NAMES = ['a', 'b', 'c', 'd'];
 const TEST_MS = 180_000;
 const sandbox = new Sandbox();
 const ports = await freePorts(2 * NAMES.length);
-const env: NodeJS.ProcessEnv = { PATH: `${sandbox.folder}:${process.env['PATH']}` };
+const env: NodeJS.ProcessEnv = {
+  ...COMPILE_CACHE,
+  PATH: `${sandbox.folder}:${process.env['PATH']}`,
+};
 const running: RunningProgram[] = [];
 /** test/platforms/package/install.proof.test.ts installs, readme.long.test.ts starts the demo, and this is a run of the tests. */
 const tried = new Set([...installCommands('a tarball'), 'npm start', 'npm test']);

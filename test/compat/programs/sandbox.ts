@@ -49,7 +49,8 @@ export class Sandbox implements AsyncDisposable {
 
   start(name: string, args: readonly string[] = [], env: NodeJS.ProcessEnv = {}): RunningProgram {
     const file = resolve(this.folder, name);
-    const loader = file.endsWith('.ts') ? ['--import', 'tsx'] : [];
+    // Node runs TypeScript itself, except for decorators.
+    const loader = 'TSX_TSCONFIG_PATH' in env ? ['--import', 'tsx'] : [];
     const child = spawn(process.execPath, [...loader, file, ...args], {
       cwd: isAbsolute(name) ? this.folder : dirname(file),
       env: { ...process.env, ...env },

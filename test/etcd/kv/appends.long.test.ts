@@ -69,7 +69,7 @@ describe('the tables equal the model', () => {
     async seed => {
       const directory = newDirectory();
       for (const count of [7, 60, 23, 110, 41]) {
-        const args = ['--import', 'tsx', '--input-type=module', '-e', KILLED_WRITER];
+        const args = ['--input-type=module', '-e', KILLED_WRITER];
         const ended = spawnSync(process.execPath, [...args, directory, `${seed}`, `${count}`], {
           encoding: 'utf8',
         });

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/index.ts';
+import { COMPILE_CACHE } from '../../support/compile-cache.ts';
 import { nameServer, SERVFAIL } from '../../support/name-server.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { serverCommand } from '../../support/process-program.ts';
@@ -47,6 +48,7 @@ function serve(i: number, says: string): Promise<RunningProgram> {
 
 async function start(flags: string[], says: string): Promise<RunningProgram> {
   const env = {
+    ...COMPILE_CACHE,
     PATH: process.env.PATH,
     LOCALDOMAIN: 'test',
     NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(PRELOAD)}`,

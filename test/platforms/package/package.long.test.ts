@@ -1,12 +1,7 @@
 // What is published, as somebody finds it who installs it in an empty folder: only the files of the package,
 // and the packages that it depends on.
 
-import {
-  type ChildProcess,
-  type ChildProcessWithoutNullStreams,
-  execFile,
-  spawn,
-} from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -18,19 +13,19 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'esbuild';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import ts from 'typescript';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { samplesOf } from '../../compat/docs/pages.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { IS_PROOF } from '../../support/proof.ts';
+import { RunningProgram } from '../../support/running-program.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '../../..');
 const folder = mkdtempSync(join(tmpdir(), 'kontiki-package-'));
-const running: ChildProcess[] = [];
-const ended: Promise<unknown>[] = [];
 let tarball = '';
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
 const programOf = (page: string, nth = 0) => samplesOf(page, 'js')[nth]!;
@@ -56,11 +51,7 @@ beforeAll(async () => {
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
 });
 
-afterAll(async () => {
-  for (const child of running) child.kill('SIGKILL');
-  await Promise.all(ended);
-  rmSync(folder, { recursive: true, force: true });
-});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 function program(text: string, name: string): string {
   const file = join(folder, name);
@@ -74,22 +65,10 @@ async function withFreePorts(text: string): Promise<string> {
   return text.replace(/:700(\d)/g, (_, id: string) => `:${ports[Number(id) - 1]}`);
 }
 
-function start(file: string, id: string): ChildProcessWithoutNullStreams {
-  const child = spawn(process.execPath, [file, id], { cwd: dirname(file) });
-  running.push(child);
-  ended.push(new Promise(resolve => child.once('close', resolve)));
-  return child;
-}
-
-/** Resolves once the process has printed it. */
-function heard(child: ChildProcessWithoutNullStreams, text: string): Promise<void> {
-  let all = '';
-  return new Promise(resolve => {
-    child.stdout.on('data', (part: Buffer) => {
-      all += part;
-      if (all.includes(text)) resolve();
-    });
-  });
+function start(file: string, id: string): RunningProgram {
+  const started = new RunningProgram(spawn(process.execPath, [file, id], { cwd: dirname(file) }));
+  onTestFinished(() => started.kill());
+  return started;
 }
 
 test('the first state machine of the manual runs as plain JavaScript, prints what it says, and ends', async () => {
@@ -143,14 +122,14 @@ test('of three processes one works at a time, and another when it is killed', as
   );
   const file = program(await withFreePorts(quick), 'worker.mjs');
   const tokens: number[] = [];
-  const heard = new Map<ChildProcess, number>();
+  const heard = new Map<RunningProgram, number>();
   let told = () => {};
   for (const id of ['1', '2', '3']) {
-    const child = start(file, id);
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    const worker = start(file, id);
+    worker.child.stdout!.on('data', (text: string) => {
       for (const [, token] of text.matchAll(/token (\d+)/g)) {
         tokens.push(Number(token));
-        heard.set(child, Number(token));
+        heard.set(worker, Number(token));
       }
       told();
     });
@@ -159,7 +138,7 @@ test('of three processes one works at a time, and another when it is killed', as
     while (tokens.length < count) await new Promise<void>(resolve => (told = resolve));
   };
   await works(1);
-  [...heard.keys()][0]!.kill('SIGKILL');
+  await [...heard.keys()][0]!.kill();
   await works(2);
   expect(tokens[1]).toBeGreaterThan(tokens[0]!);
   expect(heard.size).toBe(2);
@@ -169,11 +148,11 @@ test('what one process of the first steps sets, another one reads', async () => 
   const { text } = programOf('docs/guide/own-state-machine.md');
   const file = program(await withFreePorts(text), 'first/node.mjs');
   const [writer, reader] = ['1', '2', '3'].map(id => start(file, id));
-  await heard(writer!, 'ready');
-  writer!.stdin.write('colour blue\n');
-  await heard(writer!, 'colour = blue');
-  reader!.stdin.write('colour\n');
-  await heard(reader!, 'colour = blue');
+  await writer!.says('ready');
+  writer!.type('colour blue\n');
+  await writer!.says('colour = blue');
+  reader!.type('colour\n');
+  await reader!.says('colour = blue');
 });
 
 test('another version of the database under it is refused by name, before it is loaded', async () => {
@@ -274,8 +253,8 @@ test('the three processes of the example take turns with a lock', async () => {
   const workers = new Set<string>();
   await new Promise<void>(resolve => {
     for (const id of ['1', '2', '3']) {
-      start(file, id).stdout.on('data', (line: Buffer) => {
-        const token = /token (\d+)/.exec(`${line}`)?.[1];
+      start(file, id).child.stdout!.on('data', (line: string) => {
+        const token = /token (\d+)/.exec(line)?.[1];
         if (token === undefined) return;
         tokens.push(Number(token));
         workers.add(id);
@@ -288,30 +267,31 @@ test('the three processes of the example take turns with a lock', async () => {
 
 test('its types serve strict TypeScript, from every entry point', {
   timeout: 120_000,
-}, async () => {
+}, () => {
   const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     exports: Record<string, unknown>;
   };
   const names = Object.keys(exports).filter(name => !name.endsWith('.json'));
   const lines = names.map((name, i) => `import * as a${i} from 'kontiki${name.slice(1)}';`);
   const file = program(`${lines.join('\n')}\n`, 'types.ts');
-  const tsc = join(root, 'node_modules/typescript/bin/tsc');
-  const options = '--ignoreConfig --strict --noEmit --target es2023 --module nodenext --types node';
-  const types = [
-    '--typeRoots',
-    join(root, 'node_modules/@types'),
-    '--lib',
-    'es2023,esnext.disposable',
-  ];
-  const { stdout, stderr } = await run(process.execPath, [
-    tsc,
-    ...options.split(' '),
-    ...types,
-    file,
-  ]).catch((error: { stdout: string; stderr: string }) =>
-    error.stdout ? error : Promise.reject(error),
-  );
-  expect([stdout, stderr]).toEqual(['', '']);
+  const flags =
+    '--strict --noEmit --target es2023 --module nodenext --types node --lib es2023,esnext.disposable';
+  const { options } = ts.parseCommandLine(flags.split(' '));
+  const compiled = ts.createProgram([file], {
+    ...options,
+    typeRoots: [join(root, 'node_modules/@types')],
+  });
+  // The declarations of Node and of other packages would take most of the time.
+  const own = compiled
+    .getSourceFiles()
+    .filter(({ fileName }) => fileName.includes(basename(folder)));
+  expect(own.length).toBeGreaterThan(names.length);
+  const faults = own.flatMap(source => [
+    ...compiled.getSyntacticDiagnostics(source),
+    ...compiled.getSemanticDiagnostics(source),
+  ]);
+  const all = [...compiled.getOptionsDiagnostics(), ...compiled.getGlobalDiagnostics(), ...faults];
+  expect(ts.formatDiagnostics(all, ts.createCompilerHost(options))).toBe('');
 });
 
 if (IS_PROOF)

@@ -9,8 +9,7 @@ const CANARY = 'commit-old-terms';
 test('planted bugs are caught by the simulator: the canary dies within 100 seeds', {
   timeout: 120_000,
 }, () => {
-  const tsx = 'node_modules/tsx/dist/cli.mjs';
-  const args = [tsx, 'scripts/mutants.ts', '--only', CANARY, '--seeds', '100'];
+  const args = ['scripts/mutants.ts', '--only', CANARY, '--seeds', '100'];
   const output = execFileSync(process.execPath, args, { encoding: 'utf8' });
   expect(output).toMatch(/caught 1 of 1/);
 });

@@ -91,7 +91,7 @@ beforeAll(() => {
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 function crash(path: string, steps: number, mode: string): void {
-  const args = ['--import', 'tsx', '--input-type=module', '-e', child, path, String(steps), mode];
+  const args = ['--input-type=module', '-e', child, path, String(steps), mode];
   const ended = spawnSync(process.execPath, args, { encoding: 'utf8' });
   expect(ended.signal, ended.stderr).toBe('SIGKILL');
 }
@@ -177,7 +177,7 @@ for (let n = 0; n < Number(databases); n++) {
 describe('a write that fails', () => {
   test('harms no memory: the process goes on, and says what happened', () => {
     const path = join(directory, 'several');
-    const node = [process.execPath, '--import', 'tsx', '--input-type=module', '-e', severalFillers];
+    const node = [process.execPath, '--input-type=module', '-e', severalFillers];
     const run = (limit: string, databases: string) => {
       // Without the signal the write itself tells, as it does on a full disk.
       const command = `trap '' XFSZ; ulimit -f ${limit} && exec "$0" "$@"`;
@@ -195,7 +195,7 @@ describe('a write that fails', () => {
 
   test('while a state comes from elsewhere, it says that the disk is to blame, and which', () => {
     const path = join(directory, 'replaced');
-    const node = [process.execPath, '--import', 'tsx', '--input-type=module', '-e', replacer, path];
+    const node = [process.execPath, '--input-type=module', '-e', replacer, path];
     const command = 'ulimit -f 4000 && exec "$0" "$@"';
     const ended = spawnSync('sh', ['-c', command, ...node], { encoding: 'utf8' });
     const expected = /^BackendError failed the database in .*replaced.* could not be written$/;
@@ -205,7 +205,7 @@ describe('a write that fails', () => {
   test('it is the end: flush() rejects, commit() throws, and the state before is still there', async () => {
     const path = join(directory, 'full');
     const command = 'ulimit -f 4000 && exec "$0" "$@"';
-    const node = [process.execPath, '--import', 'tsx', '--input-type=module', '-e', filler, path];
+    const node = [process.execPath, '--input-type=module', '-e', filler, path];
     const ended = spawnSync('sh', ['-c', command, ...node], { encoding: 'utf8' });
     const what = `the database in ${path} could not be written`;
     const failure = `BackendError: ${what} because of Input/output error`;
@@ -247,7 +247,7 @@ await backend.close();
 `;
 
 async function contentAfterParts(path: string, killAt: number) {
-  const args = ['--import', 'tsx', '--input-type=module', '-e', inParts, path, String(killAt)];
+  const args = ['--input-type=module', '-e', inParts, path, String(killAt)];
   const ended = spawnSync(process.execPath, args, { encoding: 'utf8' });
   expect(ended.stderr).toBe('');
   const found = new LmdbBackend(systemDatabaseHost, path);

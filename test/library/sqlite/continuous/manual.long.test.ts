@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { commandsIn, filesOf, samplesOf, sharedFiles } from '../../../compat/docs/pages.ts';
 import { Sandbox } from '../../../compat/programs/sandbox.ts';
+import { COMPILE_CACHE } from '../../../support/compile-cache.ts';
 import { startMinio } from '../../../support/minio.ts';
 import { freePorts } from '../../../support/process-ports.ts';
 import { until } from '../../../support/process-wait.ts';
@@ -65,6 +66,7 @@ test.skipIf(!hasProgram('minio'))(
     const [port] = await freePorts(1);
     const env = {
       KONTIKI_ADMIN_PORT: String(port),
+      ...COMPILE_CACHE,
       PATH: process.env['PATH'],
       HOME: sandbox.folder,
       ...variablesOf(minio),

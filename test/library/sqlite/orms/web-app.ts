@@ -8,6 +8,7 @@ import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
 import { commandsIn, samplesOf, sharedFiles } from '../../../compat/docs/pages.ts';
+import { COMPILE_CACHE } from '../../../support/compile-cache.ts';
 import { freePorts } from '../../../support/process-ports.ts';
 import { until } from '../../../support/process-wait.ts';
 import { onQuietMachine } from '../../../support/proof.ts';
@@ -35,7 +36,7 @@ export async function followWebGuide(project: Project, orm: string): Promise<voi
   let exported = '';
   const start = (text: string) => {
     const line = withPorts(text).replace('npx kontiki', `node "${resolve('dist/cli/main.js')}"`);
-    const env = { PATH: `${dirname(process.execPath)}:${process.env['PATH']}` };
+    const env = { ...COMPILE_CACHE, PATH: `${dirname(process.execPath)}:${process.env['PATH']}` };
     const child = spawn('sh', ['-c', exported + line], { cwd: project.folder, env });
     const program = new RunningProgram(child);
     onTestFinished(() => program.kill());

@@ -7,7 +7,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Listing } from '../../src/cli/backup/listing.ts';
 import {
   backupDirectory,
@@ -16,17 +16,11 @@ import {
   memoryStorage,
   memoryTransport,
 } from '../../src/library/entry/index.ts';
+import { testDirectory } from '../support/directories.ts';
 import { LocalServer } from '../support/local-server.ts';
-import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 import { Operator } from './operator.ts';
 import { runHere } from './program.ts';
-
-function directory(): string {
-  const dir = temporaryDirectory();
-  onTestFinished(() => removeDirectory(dir));
-  return dir;
-}
 
 const run = (...args: string[]) => runHere(['backup', 'list', ...args]);
 
@@ -61,7 +55,7 @@ async function runNode(
 }
 
 test("a server's backups show their lineage, and the server restores the chosen one", async () => {
-  const dir = directory();
+  const dir = testDirectory();
   const backedUp = (count: number) =>
     until(
       'a backup is made',
@@ -109,7 +103,7 @@ test("a server's backups show their lineage, and the server restores the chosen 
 }, 60_000);
 
 test('the choice among the backups of the library follows the settings, as a restore does', async () => {
-  const dir = directory();
+  const dir = testDirectory();
   await runNode(dir, ['first', 'second']);
   const [first, second] = (await list(dir)).backups;
   const restoreOf = async (...flags: string[]) => (await list(dir, ...flags)).restore;
@@ -134,7 +128,7 @@ test('the choice among the backups of the library follows the settings, as a res
 });
 
 test('a damaged newest backup makes the members wait, and a checkpoint outranks it', async () => {
-  const dir = directory();
+  const dir = testDirectory();
   await runNode(dir, ['first', 'second']);
   const [good, bad] = (await list(dir)).backups;
   truncateSync(join(dir, bad!.file), bad!.bytes! - 1);
@@ -151,7 +145,7 @@ test('a damaged newest backup makes the members wait, and a checkpoint outranks 
 });
 
 test('a missing or empty directory, foreign files and malformed flags are explained', async () => {
-  const dir = directory();
+  const dir = testDirectory();
   const says = (code: number, text: string) => ({ code, stderr: expect.stringContaining(text) });
   expect(await run(join(dir, 'missing'))).toMatchObject(says(1, 'does not exist'));
   const urls = ['s3://', 's3://a/b?endpoint=c', 's3://a/b#c', 's3://a/b ', 's3:/a/b', 'gs://a/b'];

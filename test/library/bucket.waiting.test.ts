@@ -16,8 +16,9 @@ import { pruneChains } from '../../src/library/node/backups/pruner.ts';
 import { TimeLimit } from '../../src/library/node/backups/time-limit.ts';
 import { backupBucket } from '../../src/library/stores/s3.ts';
 import { Bucket } from '../../src/library/stores/system-bucket.ts';
+import { testDirectory } from '../support/directories.ts';
 import { minioAccess, startMinio } from '../support/minio.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { freePorts } from '../support/process-ports.ts';
 import { hasProgram } from '../support/requirements.ts';
 import { VirtualClock } from '../support/virtual-clock.ts';
 
@@ -84,12 +85,6 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
     });
     onTestFinished(() => node.close());
     return node;
-  }
-
-  function scratch(): string {
-    const directory = temporaryDirectory();
-    onTestFinished(() => removeDirectory(directory));
-    return directory;
   }
 
   test('retention reads all pages, and spares other clusters and folders', async () => {
@@ -215,7 +210,7 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
     ['InternalError', 'chosen'],
   ])('%s for an old backup does not block the %s one', async (code, which) => {
     const { store, files, before } = await fresh();
-    const first = await nodeOn(scratch(), { store });
+    const first = await nodeOn(testDirectory(), { store });
     await first.map('m').set('k', 'good');
     await store.save(backupOf(1));
     before('GetObject', ({ Key }) => String(Key).endsWith(nameOn(1)) && refuse(code));
@@ -224,7 +219,7 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
     expect(onPruneError.mock.calls.join()).toContain(code);
     await first.close();
     const restoreFrom = which === 'chosen' ? (await files.list()).at(-1) : undefined;
-    const restored = await nodeOn(scratch(), { store, restoreFrom });
+    const restored = await nodeOn(testDirectory(), { store, restoreFrom });
     await restored.ready;
     expect(await restored.map('m').get('k')).toBe('good');
   });
@@ -239,7 +234,7 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
         bucket,
       );
       if (error === 'cut short') await files.put(nameOn(1), new Uint8Array(0));
-      const node = await nodeOn(scratch(), { store });
+      const node = await nodeOn(testDirectory(), { store });
       await expect.poll(() => node.health().problem).toContain(error);
       expect(node.cluster).toBe(0);
     },
@@ -247,7 +242,7 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
 
   test('a node that restarts with a wrong key works, but is not ready, and says why', async () => {
     const { store, bucket } = await fresh();
-    const [dataDir, port] = [scratch(), await freePorts(1)];
+    const [dataDir, port] = [testDirectory(), await freePorts(1)];
     const address = `127.0.0.1:${port}`;
     const start = async (given: { store: typeof store }) => {
       const quiet = { handleSignals: false, logger: {} };
@@ -282,7 +277,7 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
 
   test('the last backup but one is restored, and the replaced data then waits', async () => {
     const { store, files } = await fresh();
-    const directory = scratch();
+    const directory = testDirectory();
     const first = await nodeOn(join(directory, 'old'), { store });
     for (const value of ['good', 'mistake']) {
       await first.map('m').set('k', value);

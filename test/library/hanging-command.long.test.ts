@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { testDirectory } from '../support/directories.ts';
 
 const PACKAGE = pathToFileURL(join(import.meta.dirname, '../../dist/node/index.js'));
 const PROGRAM = `
@@ -52,8 +52,7 @@ test.each(['hangs', 'ends'])(
   'a command that %s the process twice is named at the next start',
   { timeout: 120_000 },
   async fault => {
-    const directory = temporaryDirectory();
-    onTestFinished(() => removeDirectory(directory));
+    const directory = testDirectory();
     const first = await run({ directory, fault, proposes: true });
     const index = Number(first.output.replace('within', ''));
     const named = new RegExp(`index ${index} of the type "bad".*skipCommands: \\[${index}\\]`);

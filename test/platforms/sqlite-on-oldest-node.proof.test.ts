@@ -2,18 +2,17 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { NODE_MIN } from '../../src/core/base/system-node-version.ts';
+import { testDirectory } from '../support/directories.ts';
 import { fetchNode } from '../support/fetch-tools.mjs';
-import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 
 const LONG = process.env['KONTIKI_NIGHT'] === '1' ? ['long', 'waiting'] : [];
 const PROJECTS = ['test', ...LONG].map(name => `--project=${name}`);
 const TESTS = ['src/library/sqlite/', 'test/library/sqlite/', 'test/compat/samples/sqlite.'];
 
 test(`SQLite's tests pass on Node ${NODE_MIN}`, { timeout: 900_000 }, async () => {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   const args = [
     'node_modules/vitest/vitest.mjs',
     'run',

@@ -3,16 +3,15 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { NIGHTLY_PARTS, proofParts } from '../../scripts/proof/parts.mjs';
-import { removeDirectory, temporaryDirectory } from './process-ports.ts';
+import { suiteDirectory } from './directories.ts';
 
 const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
 /** These pass --help on to a command, which has its own tests. */
 const FORWARDING = ['start', 'playground', 'sim', 'lab'];
 
-const clone = temporaryDirectory();
-afterAll(() => removeDirectory(clone));
+const clone = suiteDirectory();
 cpSync('scripts', join(clone, 'scripts'), { recursive: true });
 cpSync('package.json', join(clone, 'package.json'));
 for (const folder of ['src', 'test', 'bench']) mkdirSync(join(clone, folder));

@@ -1,14 +1,13 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { expect, onTestFinished, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../../test/support/process-ports.ts';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../test/support/directories.ts';
 import { LogFile, type Rotation } from './log-file.ts';
 
 /** The content of all files in the order of their names, after four lines of which each fills a file. */
 async function filesAfter(rotation: Partial<Rotation>): Promise<string[]> {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   writeFileSync(join(directory, 'a-2001-01-01T00-00-00.000.log'), 'old');
   writeFileSync(join(directory, 'b-2001-01-01T00-00-00.000.log'), 'foreign');
   const settings = {

@@ -1,7 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { testDirectory } from '../../../test/support/directories.ts';
 import { CONFIG_DEFAULTS } from '../../etcd/server/config/config.ts';
 import { CliError } from '../terminal/report.ts';
 import { serveSettings } from './serve-config.ts';
@@ -326,14 +326,8 @@ test.each([
 });
 
 describe('a data directory', () => {
-  function emptyDirectory(): string {
-    const directory = mkdtempSync(join(tmpdir(), 'kontiki-data-dir-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
-    return directory;
-  }
-
   test('that holds the data of etcd is left alone, with the way to take the keys along', () => {
-    const dataDir = emptyDirectory();
+    const dataDir = testDirectory();
     mkdirSync(join(dataDir, 'member', 'wal'), { recursive: true });
     const { headline, details } = refusal([`--data-dir=${dataDir}`]);
     expect(headline).toContain(`${dataDir} holds the data of etcd`);
@@ -343,7 +337,7 @@ describe('a data directory', () => {
   });
 
   test('that is a file is called so', () => {
-    const file = join(emptyDirectory(), 'file');
+    const file = join(testDirectory(), 'file');
     writeFileSync(file, '');
     expect(refusal([`--data-dir=${file}`]).headline).toContain(`${file} is a file`);
   });

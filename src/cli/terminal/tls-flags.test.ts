@@ -1,14 +1,13 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../test/support/directories.ts';
 import { CliError } from './report.ts';
 import { tlsOf } from './tls-flags.ts';
 
 test('files that TLS can not use are named, and are no bug of the program', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'kontiki-tls-flags-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   const [cert, key] = ['cert.pem', 'key.pem'].map(name => join(directory, name));
   const { privateKey } = generateKeyPairSync('ed25519');
   writeFileSync(key!, privateKey.export({ type: 'pkcs8', format: 'pem' }));

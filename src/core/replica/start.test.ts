@@ -1,7 +1,8 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../../test/support/process-ports.ts';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../test/support/directories.ts';
+import { removeDirectory } from '../../../test/support/process-ports.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { EMPTY_CONFIG } from '../members/address-book.ts';
 import { ORIGIN } from '../raft/types.ts';
@@ -9,8 +10,7 @@ import { startMember } from './start.ts';
 import { fileStorage } from './system-storage.ts';
 
 function directory() {
-  const dir = temporaryDirectory();
-  onTestFinished(() => removeDirectory(dir));
+  const dir = testDirectory();
   const storage = fileStorage(dir);
   const start = (clusterId: number, freeBytes = 1e9) =>
     startMember({

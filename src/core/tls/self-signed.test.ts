@@ -1,18 +1,16 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { testDirectory } from '../../../test/support/directories.ts';
 import { selfSigned, selfSignedFiles } from './self-signed.ts';
 
 let dir: string;
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'kontiki-tls-'));
+  dir = testDirectory();
 });
-afterEach(() => rmSync(dir, { recursive: true }));
 
 test('a certificate names its hosts, is valid as long as was asked, and signs itself', () => {
   const hosts = ['localhost', '10.0.0.1', '::1', 'fe80::1:2', '::ffff:10.0.0.2'];

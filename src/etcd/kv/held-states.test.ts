@@ -1,9 +1,7 @@
 // Reads that take long hold the state they began with, and LMDB has a table of a fixed size for that.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
+import { testDirectory } from '../../../test/support/directories.ts';
 import { etcdErrors } from '../api/errors.ts';
 import { emptyRangeRequest } from '../api/kv-codec.ts';
 import { type Snapshot, Table } from './backend/backend.ts';
@@ -13,9 +11,8 @@ import { systemDatabaseHost } from './lmdb/system-host.ts';
 
 let path: string;
 beforeEach(() => {
-  path = mkdtempSync(join(tmpdir(), 'kontiki-held-'));
+  path = testDirectory();
 });
-afterEach(() => rmSync(path, { recursive: true, force: true }));
 
 const all = { ...emptyRangeRequest(), key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 

@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { applyBatch } from '../../../test/support/apply-batch.ts';
 import { EventType } from '../api/common.ts';
 import { decodeKeyValue } from '../api/common-codec.ts';
@@ -34,11 +34,6 @@ import { isRefusal } from './mvcc/store.ts';
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (content: Uint8Array) => new TextDecoder().decode(content);
 
-const cleanups: (() => Promise<void> | void)[] = [];
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
-
 function inMemory(): KvMachine {
   return new KvMachine(new MemoryBackend());
 }
@@ -46,7 +41,7 @@ function inMemory(): KvMachine {
 function inLmdb(): KvMachine {
   const path = mkdtempSync(join(tmpdir(), 'kontiki-machine-'));
   const machine = new KvMachine(new LmdbBackend(systemDatabaseHost, path, { flushIntervalMs: 1 }));
-  cleanups.push(async () => {
+  onTestFinished(async () => {
     await machine.close();
     rmSync(path, { recursive: true, force: true });
   });
@@ -304,7 +299,7 @@ describe('a restore among other work', () => {
         sweepPerBatch: 0,
       },
     );
-    cleanups.push(async () => {
+    onTestFinished(async () => {
       await machine.close();
       rmSync(path, { recursive: true, force: true });
     });

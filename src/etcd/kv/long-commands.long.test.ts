@@ -4,7 +4,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { CompareResult, CompareTarget, type RequestOp, type TxnRequest } from '../api/kv.ts';
 import {
   emptyPutRequest,
@@ -128,14 +128,9 @@ function look(machine: KvMachine) {
   };
 }
 
-const cleanups: (() => Promise<void> | void)[] = [];
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
-
 function directory(): string {
   const path = mkdtempSync(join(tmpdir(), 'kontiki-long-'));
-  cleanups.push(() => rmSync(path, { recursive: true, force: true }));
+  onTestFinished(() => rmSync(path, { recursive: true, force: true }));
   return path;
 }
 
@@ -146,7 +141,7 @@ const inLmdb = () => {
     new LmdbBackend(systemDatabaseHost, directory(), { flushIntervalMs: 1 }),
     options,
   );
-  cleanups.push(() => machine.close());
+  onTestFinished(() => machine.close());
   return machine;
 };
 

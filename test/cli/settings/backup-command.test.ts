@@ -2,12 +2,11 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { suiteDirectory } from '../../support/directories.ts';
 
-const directory = temporaryDirectory();
-afterAll(() => removeDirectory(directory));
+const directory = suiteDirectory();
 const tools = join(directory, 'backup tools');
 mkdirSync(tools);
 writeFileSync(join(tools, 'ship.sh'), '');

@@ -2,13 +2,13 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { environmentFlags } from '../../../src/cli/serve/go-flags.ts';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS, USED_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
 import { backupDirLocation } from '../../../src/etcd/server/backup/location.ts';
 import { systemServerHost } from '../../../src/etcd/server/system-host.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 
 test.each([
   ['BACKUP_KEEP', '7'],
@@ -68,8 +68,7 @@ test('usable variables act like their flags', () => {
 });
 
 test('a missing or foreign backup directory is not taken for an empty one, and a damaged backup is never skipped', async () => {
-  const dataDir = temporaryDirectory();
-  onTestFinished(() => removeDirectory(dataDir));
+  const dataDir = testDirectory();
   const logger = { debug() {}, info() {}, warn() {}, error() {} };
   const { signal } = new AbortController();
   const find = async (backupDir: string) => {

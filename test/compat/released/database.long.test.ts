@@ -1,12 +1,12 @@
 // The checksums of the applied position and the undo journal (src/etcd/kv/lmdb/journal.ts) across a rollback and an upgrade.
 
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { Table } from '../../../src/etcd/kv/backend/backend.ts';
 import { Overlay } from '../../../src/etcd/kv/backend/overlay.ts';
 import * as current from '../../../src/etcd/kv/lmdb/environment.ts';
 import { systemDatabaseHost } from '../../../src/etcd/kv/lmdb/system-host.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { bytes } from '../../support/kv-commands.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { buildReleased, hasHistory, LAST_RELEASE, RELEASED } from '../../support/released.ts';
 
 function layer(value: string): Overlay {
@@ -19,8 +19,7 @@ test.runIf(hasHistory()).each(RELEASED.slice(1))(
   'a database that %s left in the middle of a command opens',
   async commit => {
     const older: typeof current = await import(await buildReleased(commit, 'kv/lmdb/environment'));
-    const path = temporaryDirectory();
-    onTestFinished(() => removeDirectory(path));
+    const path = testDirectory();
     const turns = commit === LAST_RELEASE ? [older, current, older, current] : [older, current];
     for (const [index, release] of turns.entries()) {
       const environment = release.openNewest(path, {

@@ -5,7 +5,8 @@ import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 
@@ -94,8 +95,7 @@ describe.skipIf(!hasHistory())('the last release and today', { timeout: 240_000 
   }, 120_000);
 
   test('nodes with disks run locks and jobs together, roll back, and finish the upgrade', async () => {
-    const directory = temporaryDirectory();
-    onTestFinished(() => removeDirectory(directory));
+    const directory = testDirectory();
     const peers = Object.fromEntries((await addresses(3)).map((address, i) => [i + 1, address]));
     const service = new Service();
     const start = (id: number, release: Release) =>

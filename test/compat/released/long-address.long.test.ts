@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import * as present from '../../../src/library/entry/index.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { Counter } from '../../support/node-cluster.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { buildReleased, hasHistory } from '../../support/released.ts';
 
 const LONG = `${'a'.repeat(600)}.localhost:1`;
@@ -17,8 +18,7 @@ test.skipIf(!hasHistory())(
   async () => {
     const file = await buildReleased('02e9781', 'node/index');
     const older: typeof present = await import(/* @vite-ignore */ pathToFileURL(file).href);
-    const directory = temporaryDirectory();
-    onTestFinished(() => removeDirectory(directory));
+    const directory = testDirectory();
     const ports = await freePorts(3);
     const peers = Object.fromEntries(ports.map((port, i) => [i + 1, `127.0.0.1:${port}`]));
     const start = async ({ createNode, fileStorage, tcpTransport }: typeof present) => {

@@ -2,11 +2,12 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { etcdErrors } from '../../../src/etcd/api/errors.ts';
 import { runHere } from '../../cli/program.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { ask, must, signedIn } from '../../support/json-calls.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { freePorts, removeDirectory } from '../../support/process-ports.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 
@@ -16,8 +17,7 @@ test.runIf(hasHistory())(
   'a cluster with a scope and a password is updated, rolls back, and recovers',
   { timeout: 240_000 },
   async () => {
-    const directory = temporaryDirectory();
-    onTestFinished(() => removeDirectory(directory));
+    const directory = testDirectory();
     const secret = join(directory, 'secret');
     const password = join(directory, 'password');
     writeFileSync(secret, 'the secret of all members');

@@ -2,9 +2,9 @@
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { onTestFinished } from 'vitest';
 import type * as present from '../../../src/library/entry/index.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { buildReleased, type Released } from '../../support/released.ts';
 
 export type Release = typeof present;
@@ -26,8 +26,7 @@ export async function load(commit: Released): Promise<Release> {
 }
 
 export async function nodeStarter(): Promise<Start> {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   const ports = await freePorts(3);
   const peers = Object.fromEntries(ports.map((port, i) => [i + 1, `127.0.0.1:${port}`]));
   return (release, i, extra) =>
@@ -47,8 +46,7 @@ export async function instanceStarter(
   size: number,
   store: 'none' | 'shared' | 'isolated' = 'none',
 ): Promise<Start> {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   const addresses = (await freePorts(size)).map(port => `127.0.0.1:${port}`);
   return (release, i, extra) =>
     release.createNode({

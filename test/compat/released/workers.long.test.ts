@@ -1,9 +1,9 @@
 // Today's server restores a backup of 0.4, with a password that the worker thread of that release has hashed.
 
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { systemHost } from '../../../src/core/base/system-host.ts';
 import { listBackups } from '../../../src/etcd/server/backup/backup-dir.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 import { buildReleased, hasHistory } from '../../support/released.ts';
@@ -18,8 +18,7 @@ async function call({ endpoints }: ProcessCluster, path: string, body: object): 
 
 describe.skipIf(!hasHistory())('de3bbbd', { timeout: 120_000 }, () => {
   test('hashes a password and verifies a backup, from which the user is restored', async () => {
-    const backups = temporaryDirectory();
-    onTestFinished(() => removeDirectory(backups));
+    const backups = testDirectory();
     const flags = [`--backup-dir=${backups}`];
     const command = [process.execPath, await buildReleased('de3bbbd', 'cli/main'), 'serve'];
     await using before = await ProcessCluster.start({ size: 1, command });

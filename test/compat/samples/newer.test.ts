@@ -1,10 +1,9 @@
 // Data of a later release is refused as such, whatever its format: nobody is told that it is damaged.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { open as openLmdb } from 'lmdb';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { SESSION_PREFIX, SessionTable } from '../../../src/core/replica/driver/apply/sessions.ts';
 import { startError } from '../../../src/core/replica/driver/errors.ts';
 import { segmentPath } from '../../../src/core/storage/log/segment.ts';
@@ -20,14 +19,14 @@ import { systemDatabaseHost } from '../../../src/etcd/kv/lmdb/system-host.ts';
 import { TypedMachine } from '../../../src/library/node/machine/typed-machine.ts';
 import { FIRST_STATE, IDENTITY, snapshotAt } from '../../core/conformance/storage-fixtures.ts';
 import { applyBatch } from '../../support/apply-batch.ts';
+import { suiteDirectory } from '../../support/directories.ts';
 import { command } from '../../support/scripted-core.ts';
 
 const RELEASE = new TextEncoder().encode('7.8.9       ');
 const AT = { term: 1, index: 1 };
 const META = snapshotAt(1, 1);
 const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
-const directory = mkdtempSync(join(tmpdir(), 'kontiki-newer-'));
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const directory = suiteDirectory();
 
 const openLog = (disk: MemoryDisk) => openLogStore({ disk, identity: IDENTITY });
 

@@ -5,14 +5,13 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { etcdErrors } from '../../../src/etcd/api/errors.ts';
 import { runHere, succeeds } from '../../cli/program.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { LocalServer } from '../../support/local-server.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 
 const KEY = { key: 'YQ==' };
 
 function temporaryFile(name: string): string {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   return join(directory, name);
 }
 

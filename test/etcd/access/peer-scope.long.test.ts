@@ -1,15 +1,15 @@
 // Peer scopes over real sockets. test/compat/released/scope.long.test.ts has the rolling update.
 
-import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Answer, MemberProof } from '../../../src/core/replica/peer-options.ts';
 import { tcpTransport } from '../../../src/core/replica/system-transport.ts';
 import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { Authority } from '../../support/certificates.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { suiteDirectory } from '../../support/directories.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 
-const directory = temporaryDirectory();
-afterAll(() => removeDirectory(directory));
+const directory = suiteDirectory();
 const ca = new Authority(directory);
 const { certFile, keyFile } = ca.issue('member', ['127.0.0.1']);
 

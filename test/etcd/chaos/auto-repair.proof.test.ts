@@ -2,21 +2,16 @@
 
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { type ClusterOptions, ProcessCluster } from '../../support/processes.ts';
 import { buildReleased, LAST_RELEASE } from '../../support/released.ts';
 
 const KEYS = 30;
 const TIMEOUT = { timeout: 120_000 };
-
-function scratch(): string {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
-  return directory;
-}
 
 async function fill({ endpoints }: ProcessCluster): Promise<void> {
   await using client = new EtcdClient({ endpoints });
@@ -49,9 +44,9 @@ async function expectRepaired(cluster: ProcessCluster, number: number): Promise<
 
 const SETUPS: Record<string, () => ClusterOptions> = {
   '--peer-auto-tls': () => ({ flags: ['--peer-auto-tls'], peerScheme: 'https' }),
-  '--wal-dir': () => ({ flags: ['--wal-dir', scratch()] }),
+  '--wal-dir': () => ({ flags: ['--wal-dir', testDirectory()] }),
   'a peer secret': () => {
-    const file = join(scratch(), 'secret');
+    const file = join(testDirectory(), 'secret');
     writeFileSync(file, 'a'.repeat(64));
     return { flags: ['--peer-secret-file', file] };
   },
@@ -92,7 +87,7 @@ test('a database without its log and identity file is repaired', TIMEOUT, async 
 });
 
 test('a member is repaired by peers of the last release, and can go back', TIMEOUT, async () => {
-  const shared = { directory: scratch(), ports: await freePorts(6) };
+  const shared = { directory: testDirectory(), ports: await freePorts(6) };
   const command = [process.execPath, await buildReleased(LAST_RELEASE, 'cli/main'), 'serve'];
   await using now = await ProcessCluster.create({ ...shared, flags: ['--auto-repair'] });
   await using before = await ProcessCluster.start({ ...shared, command });

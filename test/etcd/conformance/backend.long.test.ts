@@ -1,6 +1,6 @@
 // One suite for every Backend: what the store builds on must be the same in memory and in LMDB.
 
-import { afterEach, describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import type { Machine } from '../../../src/core/replica/driver/machine.ts';
 import { emptyPutRequest, encodePutRequest } from '../../../src/etcd/api/kv-codec.ts';
@@ -24,13 +24,8 @@ const bytes = (text: string) => encoder.encode(text);
 const text = (content: Uint8Array | undefined) =>
   content === undefined ? undefined : decoder.decode(content);
 
-const cleanups: (() => Promise<void> | void)[] = [];
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
-
 function owned<B extends Backend>(backend: B): B {
-  cleanups.push(() => backend.close());
+  onTestFinished(() => backend.close());
   return backend;
 }
 

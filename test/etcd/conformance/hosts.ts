@@ -1,17 +1,15 @@
 // The real machine and a simulated one, each with an empty directory for the current test.
 
 import { realpathSync } from 'node:fs';
-import { onTestFinished } from 'vitest';
 import type { DatabaseHost } from '../../../src/etcd/kv/lmdb/host.ts';
 import { systemDatabaseHost } from '../../../src/etcd/kv/lmdb/system-host.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { SimulatedMachine } from '../../support/simulated-machine.ts';
 
 type HostAndDirectory = [host: DatabaseHost, directory: string];
 
 function real(): HostAndDirectory {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   return [systemDatabaseHost, realpathSync(directory)];
 }
 

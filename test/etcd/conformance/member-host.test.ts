@@ -1,8 +1,6 @@
 // Password hashes, JWTs and the audit sink of the real machine, and their substitutes in the simulator.
 
 import { createSecretKey } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { systemHost } from '../../../src/core/base/system-host.ts';
@@ -12,6 +10,7 @@ import { simMemberHost } from '../../../src/verify/sim/host/member-host.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { Process } from '../../../src/verify/sim/time/process.ts';
 import { World } from '../../../src/verify/sim/time/world.ts';
+import { testDirectory } from '../../support/directories.ts';
 
 describe.each([
   ['real', systemMemberHost, (secret: string): object => createSecretKey(secret, 'utf8')],
@@ -49,8 +48,7 @@ describe.each([
   });
 
   test('reads back the last lines of the audit log', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'kontiki-audit-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const directory = testDirectory();
     const config = { path: join(directory, 'new', 'audit'), fileBytesMax: 1000, olderFilesMax: 1 };
     const sink = host.auditSink(config);
     expect(await sink.open()).toEqual([]);

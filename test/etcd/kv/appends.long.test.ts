@@ -2,14 +2,14 @@
 
 import { spawnSync } from 'node:child_process';
 import { crc32 } from 'node:zlib';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type Backend, Table } from '../../../src/etcd/kv/backend/backend.ts';
 import { MemoryBackend } from '../../../src/etcd/kv/backend/memory.ts';
 import { LmdbBackend } from '../../../src/etcd/kv/lmdb/backend.ts';
 import { systemDatabaseHost } from '../../../src/etcd/kv/lmdb/system-host.ts';
 import { revisionKey } from '../../../src/etcd/kv/mvcc/record.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { sampledInCi } from '../../support/proof.ts';
 import { diesDuring, newVolume, SimulatedMachine } from '../../support/simulated-machine.ts';
 import { applyGroup, recordsOf, runGroups, SMALL_LIMITS } from './append-workload.ts';
@@ -28,12 +28,6 @@ const [directory, seed, count] = process.argv.slice(1);
 await runGroups(new LmdbBackend(host, directory, SMALL_LIMITS), host.clock, Number(seed), Number(count));
 process.kill(process.pid, 'SIGKILL');
 `;
-
-function newDirectory(): string {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
-  return directory;
-}
 
 function expectModel(backend: Backend, seed: number): void {
   const model = new MemoryBackend();
@@ -67,7 +61,7 @@ describe('the tables equal the model', () => {
   test.each(seeds(1))(
     'after each kill of a real process (seed %i)',
     async seed => {
-      const directory = newDirectory();
+      const directory = testDirectory();
       for (const count of [7, 60, 23, 110, 41]) {
         const args = ['--input-type=module', '-e', KILLED_WRITER];
         const ended = spawnSync(process.execPath, [...args, directory, `${seed}`, `${count}`], {
@@ -84,7 +78,7 @@ describe('the tables equal the model', () => {
 });
 
 test('pages are full after writes, a restart, a defragmentation and a replacement', async () => {
-  const directory = newDirectory();
+  const directory = testDirectory();
   /** Three of these records fill a page of 4 KiB. */
   const value = new Uint8Array(1300);
   const perStart = 3000;

@@ -1,7 +1,7 @@
 // The members of a cluster of real processes, changed with the stock etcdctl as its manual says: what
 // `member add` prints is what the new member is started with.
 
-import { afterEach, describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { Etcdctl, hasEtcdctl } from '../../support/process-etcdctl.ts';
 import type { MemberProcess } from '../../support/process-member.ts';
@@ -12,15 +12,10 @@ import { onQuietMachine } from '../../support/proof.ts';
 const installed = hasEtcdctl();
 /** An election, and the attempt of the client whose answer went with the removed leader. */
 const WRITE_PAUSE_MS_MAX = 5000;
-const cleanup: (() => Promise<unknown> | void)[] = [];
-
-afterEach(async () => {
-  for (const close of cleanup.splice(0).reverse()) await close();
-});
 
 async function start(size: number): Promise<ProcessCluster> {
   const cluster = await ProcessCluster.start({ size, flags: ['--strict-reconfig-check'] });
-  cleanup.push(() => cluster.stop());
+  onTestFinished(() => cluster.stop());
   return cluster;
 }
 
@@ -75,7 +70,7 @@ function writer(client: EtcdClient) {
     await done;
     return { acknowledged, longestPauseMs };
   };
-  cleanup.push(stop);
+  onTestFinished(async () => void (await stop()));
   return { stop };
 }
 
@@ -89,7 +84,7 @@ describe.skipIf(!installed)('etcdctl member', () => {
     const all = [cluster.member(0), ...newcomers];
     const endpoints = all.map(({ endpoint }) => endpoint);
     const client = new EtcdClient({ endpoints, deadlineMs: 2000 });
-    cleanup.push(() => client.close());
+    onTestFinished(() => client.close());
     const writes = writer(client);
     const first = new Etcdctl(cluster.member(0).endpoint);
     for (const member of newcomers) {
@@ -117,7 +112,7 @@ describe.skipIf(!installed)('etcdctl member', () => {
       left = left.filter(member => member !== gone);
     }
     const last = new EtcdClient({ endpoints: [left[0]!.endpoint] });
-    cleanup.push(() => last.close());
+    onTestFinished(() => last.close());
     await until('the last one serves', () => last.put('last', 'v').catch(() => null));
     const { acknowledged, longestPauseMs } = await writes.stop();
     const kept = new Set((await last.getAll('w/')).map(({ key }) => Buffer.from(key).toString()));

@@ -3,19 +3,18 @@
 
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/index.ts';
 import { tcpTransport } from '../../../src/library/entry/index.ts';
 import { Authority, hasOpenssl } from '../../support/certificates.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { until } from '../../support/process-wait.ts';
 import { type ClusterOptions, ProcessCluster } from '../../support/processes.ts';
 
 let dir: string;
 beforeEach(() => {
-  dir = temporaryDirectory();
+  dir = testDirectory();
 });
-afterEach(() => removeDirectory(dir));
 
 function bySecret(): ClusterOptions {
   writeFileSync(join(dir, 'secret'), 'what all members know, and nobody else\n');

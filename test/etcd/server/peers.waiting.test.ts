@@ -2,7 +2,7 @@
 // two servers on one directory, and flags that cannot be true. Nobody may vote or write for a cluster
 // that is not his, and the message must say which flag or file is wrong.
 
-import { afterEach, describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';
 import type { MemberChange, MemberProcess } from '../../support/process-member.ts';
 import { freePorts } from '../../support/process-ports.ts';
@@ -10,16 +10,10 @@ import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 import { onQuietMachine } from '../../support/proof.ts';
 
-const cleanup: (() => Promise<void> | void)[] = [];
-
-afterEach(async () => {
-  for (const close of cleanup.splice(0).reverse()) await close();
-});
-
 /** The only member of a cluster of its own, not started. */
 async function member(change: MemberChange = {}): Promise<MemberProcess> {
   const cluster = await ProcessCluster.create({ size: 1 });
-  cleanup.push(() => cluster.stop());
+  onTestFinished(() => cluster.stop());
   const { peerUrl = cluster.member(0).peerUrl } = change;
   return cluster
     .member(0)
@@ -36,10 +30,10 @@ async function refusal(one: MemberProcess, more: readonly string[] = []): Promis
 describe('members of different clusters', () => {
   test('a peer of a foreign cluster is told so and does no harm', { timeout: 60_000 }, async () => {
     const cluster = await ProcessCluster.start();
-    cleanup.push(() => cluster.stop());
+    onTestFinished(() => cluster.stop());
     const [n1, n2] = cluster.members as [MemberProcess, MemberProcess, MemberProcess];
     const client = new EtcdClient({ endpoints: cluster.endpoints });
-    cleanup.push(() => client.close());
+    onTestFinished(() => client.close());
     const before = await client.put('k', 'v');
     // It believes that it forms a cluster with two members that know nothing of it.
     const peerUrl = `http://127.0.0.1:${(await freePorts(1))[0]}`;
@@ -50,7 +44,7 @@ describe('members of different clusters', () => {
       [stranger, n1, n2].some(one => /belongs to cluster \d+/.test(one.output())),
     );
     const asked = new EtcdClient({ endpoints: [stranger.endpoint], deadlineMs: 1500 });
-    cleanup.push(() => asked.close());
+    onTestFinished(() => asked.close());
     await expect(asked.put('k', 'stolen')).rejects.toThrow();
     const after = await client.put('k', 'v2');
     onQuietMachine(() => expect(after.header!.raftTerm).toBe(before.header!.raftTerm));
@@ -74,7 +68,7 @@ describe('members of different clusters', () => {
     moved.spawn();
     await moved.waitForOutput('ready to serve client requests');
     const asked = new EtcdClient({ endpoints: [moved.endpoint] });
-    cleanup.push(() => asked.close());
+    onTestFinished(() => asked.close());
     const { header: now, members } = await asked.members.list();
     expect([now?.memberId, now?.clusterId]).toEqual([header?.memberId, header?.clusterId]);
     expect(members.map(({ peerUrls }) => peerUrls)).toEqual([[peerUrl]]);
@@ -90,7 +84,7 @@ describe('members of different clusters', () => {
     expect(await refusal(twin)).toMatch(/lock|in use|another/i);
     expect(one.isRunning).toBe(true);
     const client = new EtcdClient({ endpoints: [one.endpoint] });
-    cleanup.push(() => client.close());
+    onTestFinished(() => client.close());
     await client.put('k', 'v');
   });
 });

@@ -8,7 +8,8 @@ import {
 } from '../../../src/library/entry/index.ts';
 import type { NoMachine } from '../../../src/library/node/interfaces/no-machine.ts';
 import { Authority, hasOpenssl } from '../../support/certificates.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
+import { freePorts } from '../../support/process-ports.ts';
 
 type Options = Omit<InstanceNodeOptions<NoMachine>, 'machine'>;
 
@@ -64,8 +65,7 @@ test(
 test.skipIf(!hasOpenssl())(
   "a client needs a certificate from the members' CA, for any host",
   async () => {
-    const dir = temporaryDirectory();
-    onTestFinished(() => removeDirectory(dir));
+    const dir = testDirectory();
     const ca = new Authority(dir);
     const tls = (issuer: Authority, name: string, hosts: string[] = []) =>
       tcpTransport({ tls: { caFile: ca.certFile, ...issuer.issue(name, hosts) } });

@@ -4,12 +4,12 @@ import { execFile } from 'node:child_process';
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   TESTED_VERSIONS,
   versionWarning,
 } from '../../../src/library/frameworks/tested-versions.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 
 vi.setConfig({ testTimeout: 300_000 });
 const run = promisify(execFile);
@@ -64,8 +64,7 @@ const FASTIFY = `
   app.kontiki.schedule('job', '* * * * * *', () => job(app.kontiki));`;
 
 async function install(program: string, ...packages: string[]): Promise<string> {
-  const cwd = temporaryDirectory();
-  onTestFinished(() => removeDirectory(cwd));
+  const cwd = testDirectory();
   const flags = ['--prefer-offline', '--no-audit', '--ignore-scripts'];
   await run('npm', ['install', '--prefix', cwd, ...flags, ...packages]);
   // A link would lead to the project's own copies of the frameworks.

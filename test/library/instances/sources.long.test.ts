@@ -8,14 +8,9 @@ import {
   localInstances,
   tcpTransport,
 } from '../../../src/library/entry/index.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { nameServer } from '../../support/name-server.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
-
-function folder(): string {
-  const dir = temporaryDirectory();
-  onTestFinished(() => removeDirectory(dir));
-  return dir;
-}
+import { freePorts } from '../../support/process-ports.ts';
 
 test('DNS gives A records at a port, SRV records, or nobody', async () => {
   const dns = await nameServer(name => (name === 'a.test' ? ['127.0.0.2', 'one.a.test:81'] : []));
@@ -38,7 +33,7 @@ test('instances with one list take its free addresses', async () => {
 });
 
 test('a directory drops dead processes, keeps other files, and is made anew', async () => {
-  const dir = folder();
+  const dir = testDirectory();
   for (const file of ['999999999-20001', 'notes']) writeFileSync(`${dir}/${file}`, '');
   const instances = localInstances(dir);
   await using node = await createNode({ instances, transport: tcpTransport() });
@@ -51,7 +46,7 @@ test('a directory drops dead processes, keeps other files, and is made anew', as
 });
 
 test('a directory refuses an address that it would never list', async () => {
-  const options = { instances: localInstances(folder()), transport: tcpTransport() };
+  const options = { instances: localInstances(testDirectory()), transport: tcpTransport() };
   await expect(createNode({ ...options, address: '127.0.0.1:0' })).rejects.toMatchObject({
     code: 'INVALID_OPTION',
     message: expect.stringContaining('chooses a free port'),
@@ -82,10 +77,10 @@ test.each([
 });
 
 test('a store without a lease works with requireLease: false, and a warning', async () => {
-  const { save, load } = backupDirectory(folder());
+  const { save, load } = backupDirectory(testDirectory());
   const warnings: string[] = [];
   await using node = await createNode({
-    ...{ instances: localInstances(folder()), transport: tcpTransport() },
+    ...{ instances: localInstances(testDirectory()), transport: tcpTransport() },
     checkpoint: { store: { save, load }, requireLease: false },
     logger: { warn: text => void warnings.push(text) },
   });
@@ -97,7 +92,7 @@ test('a node waits for the directory of one that is about to end, and says so', 
   const options = {
     id: 1,
     peers: { 1: '127.0.0.1:0' },
-    storage: fileStorage(folder()),
+    storage: fileStorage(testDirectory()),
     transport: tcpTransport(),
   };
   await using old = await createNode(options);

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from 'node:tls';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { Authority, hasOpenssl } from '../../support/certificates.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { kontiki, Launchers, type Member, type Start, until } from './launchers.ts';
 
 const release = (name: string, env: Start['env'] = {}): Start => ({
@@ -46,8 +46,7 @@ describe('three launchers', { timeout: 180_000 }, () => {
   test.runIf(hasOpenssl())(
     'a rolling deploy with certificates and a migration fails no request, and starts the application at most twice',
     async () => {
-      const folder = temporaryDirectory();
-      onTestFinished(() => removeDirectory(folder));
+      const folder = testDirectory();
       const authority = new Authority(folder);
       const { certFile, keyFile } = authority.issue('member', ['127.0.0.1']);
       const env = {

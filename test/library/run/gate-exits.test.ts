@@ -2,12 +2,12 @@
 
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { runOnFile } from '../../../src/library/run/admin/file-sql.ts';
 import type { Launcher } from '../../../src/library/run/launcher/launcher.ts';
 import { OpenRequests } from '../../../src/library/run/launcher/open-requests.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { listening, Majority, proxiesBefore, raw } from './proxies.ts';
 
 const POLL = { interval: 2 };
@@ -153,8 +153,7 @@ describe('a deposed node', () => {
     ['write', 'INSERT INTO t VALUES (1) RETURNING a', 'OUTCOME_UNKNOWN'],
     ['write', 'INSERT INTO t VALUES (NULL)', 'OUTCOME_UNKNOWN'],
   ] as const)('gives kontiki sql no result of the %s %s', async (kind, sql, code) => {
-    const folder = temporaryDirectory();
-    onTestFinished(() => removeDirectory(folder));
+    const folder = testDirectory();
     const path = join(folder, 'data.db');
     const db = new (sqlite().DatabaseSync)(path);
     db.exec('CREATE TABLE t (a NOT NULL)');

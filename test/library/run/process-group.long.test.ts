@@ -8,6 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ProcessGroup } from '../../../src/library/run/process/process-group.ts';
 import { HAS_PROCESS_LIST, userOf } from '../../../src/library/run/process/process-list.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { APP, isAlive, Launchers, until } from './launchers.ts';
@@ -87,8 +88,7 @@ describe.runIf(canRun)('a server in its own process group', { timeout: 120_000 }
     ['a supervisor that does', ['sh', '-c', FORWARDING, 'sh']],
     ['no parent', ['setsid', '--fork']],
   ])('rules 8 and 11: with %s, it is suspended, and gets one SIGTERM', async (_, wrapper) => {
-    const folder = temporaryDirectory();
-    onTestFinished(() => removeDirectory(folder));
+    const folder = testDirectory();
     const path = join(folder, 'lines');
     fs.writeFileSync(path, '');
     const lines = () => fs.readFileSync(path, 'latin1').split('\n').slice(0, -1);

@@ -16,7 +16,7 @@ import { limitWal } from '../../../src/library/run/wal/wal-limits.ts';
 import { WalReader } from '../../../src/library/run/wal/wal-reader.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { Dice } from '../../support/dice.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { seedRange } from '../../support/proof.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { isAlive, until } from './launchers.ts';
@@ -29,8 +29,7 @@ const NOTHING = { pageSize: 0, pageCount: 0, chunk: () => new Uint8Array(0) };
 const MIB = 2 ** 20;
 
 function newFile(settings = 'PRAGMA journal_mode = WAL'): string {
-  const folder = temporaryDirectory();
-  onTestFinished(() => removeDirectory(folder));
+  const folder = testDirectory();
   const path = join(folder, 'data.db');
   const db = new (sqlite().DatabaseSync)(path);
   db.exec(`${settings}; CREATE TABLE t (id INTEGER PRIMARY KEY, bytes)`);

@@ -3,7 +3,8 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
+import { freePorts } from '../../support/process-ports.ts';
 
 // A worker thread loads the build, not the sources.
 const built = new URL('../../../dist/node/index.js', import.meta.url).href;
@@ -29,8 +30,7 @@ class Indexes {
 }
 
 test('a backup under load ends exactly at its index, and a new cluster starts from it', async () => {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   const ports = await freePorts(2);
   const peers = { 1: `127.0.0.1:${ports[0]}`, 2: `127.0.0.1:${ports[1]}` };
   mkdirSync(join(directory, 'backups'));

@@ -11,19 +11,13 @@ import { SqlEngine } from '../../../src/library/sqlite/machine/drafts.ts';
 import { OpenDatabase } from '../../../src/library/sqlite/machine/open-database.ts';
 import { oneWriterDatabase } from '../../../src/library/sqlite/machine/sqlite-database.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { until } from '../../support/process-wait.ts';
 import { IS_PROOF } from '../../support/proof.ts';
 
 const CONTEXT = { now: 0, random: () => 0 };
 const FILL =
   'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 600) INSERT INTO t SELECT zeroblob(100000) FROM n';
-
-function scratch(): string {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
-  return directory;
-}
 
 async function start(dataDir: string, machine = sqliteDatabase()) {
   const node = await joinCluster({
@@ -39,7 +33,7 @@ async function start(dataDir: string, machine = sqliteDatabase()) {
   return node;
 }
 
-function open(directory = scratch()) {
+function open(directory = testDirectory()) {
   const db = new OpenDatabase(directory, {
     hasDrafts: true,
     explain: () => null,
@@ -62,7 +56,7 @@ function open(directory = scratch()) {
     },
     /** A copy of the files, as a crash leaves them. */
     crashed() {
-      const copy = scratch();
+      const copy = testDirectory();
       cpSync(directory, copy, { recursive: true });
       return copy;
     },
@@ -122,7 +116,7 @@ describe('disk space', { timeout: 60_000 }, () => {
   // Mounting needs special rights, which the proof has.
   if (IS_PROOF)
     test('a node starts although the draft of a crash has filled its disk', async () => {
-      const dataDir = scratch();
+      const dataDir = testDirectory();
       execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=32m', 'tmpfs', dataDir]);
       onTestFinished(() => void execFileSync('umount', ['-l', dataDir]));
       const node = await start(dataDir);
@@ -145,8 +139,8 @@ describe('disk space', { timeout: 60_000 }, () => {
   });
 
   test('the snapshot of an import is deleted, and the node restarts without it', async () => {
-    const dataDir = scratch();
-    const importFrom = join(scratch(), 'shop.db');
+    const dataDir = testDirectory();
+    const importFrom = join(testDirectory(), 'shop.db');
     const source = new (sqlite().DatabaseSync)(importFrom);
     source.exec('CREATE TABLE t (a); INSERT INTO t VALUES (1)');
     source.close();
@@ -175,7 +169,7 @@ describe('the database of kontiki run', () => {
   }
 
   test('gives back the space of deleted rows while it runs', async () => {
-    const dataDir = scratch();
+    const dataDir = testDirectory();
     const node = await start(dataDir, oneWriterDatabase());
     const rows = await emptied(node, dataDir);
     // A launcher's renewals of its election cause commits too.
@@ -192,7 +186,7 @@ describe('the database of kontiki run', () => {
   });
 
   test('of 0.12 is compacted at a start, and keeps its row ids', async () => {
-    const dataDir = scratch();
+    const dataDir = testDirectory();
     const earlier = await start(dataDir);
     const rows = await emptied(earlier, dataDir);
     await earlier.close();

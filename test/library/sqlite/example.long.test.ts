@@ -10,15 +10,15 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { runHere } from '../../cli/program.ts';
 import { Sandbox } from '../../compat/programs/sandbox.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 
 const FILE = join(import.meta.dirname, '../../../examples/seats/server.mjs');
 
 test('the seats example books once', { timeout: 120_000 }, async () => {
   const [PORT, ADMIN_PORT] = (await freePorts(2)).map(String);
-  const DATA_DIR = temporaryDirectory();
-  onTestFinished(() => removeDirectory(DATA_DIR));
+  const DATA_DIR = testDirectory();
   // The tests may run in a container.
   const env = { ...process.env, PORT, ADMIN_PORT, DATA_DIR, KONTIKI_ONE_MACHINE: 'true' };
   const origin = `http://127.0.0.1:${PORT}`;

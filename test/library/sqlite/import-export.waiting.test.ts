@@ -14,7 +14,8 @@ import { backupDirectory, devCluster } from '../../../src/library/entry/index.ts
 import { importedBytes } from '../../../src/library/sqlite/import-export/import-database.ts';
 import { database, exportDatabase, sqliteDatabase } from '../../../src/library/sqlite/index.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
+import { removeDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { FileCluster } from './bank.ts';
 import { ACCOUNTS, balancesIn, DatabaseCluster, transfer } from './database.ts';
@@ -42,20 +43,14 @@ PRAGMA writable_schema=OFF;
 COMMIT;
 `;
 
-function folder(): string {
-  const path = temporaryDirectory();
-  onTestFinished(() => removeDirectory(path));
-  return path;
-}
-
 function fileOf(content: string | Uint8Array): string {
-  const path = join(folder(), 'shop #1?.sql');
+  const path = join(testDirectory(), 'shop #1?.sql');
   writeFileSync(path, content);
   return path;
 }
 
 function databaseFile(script: string): string {
-  const path = join(folder(), 'bank #1?.db');
+  const path = join(testDirectory(), 'bank #1?.db');
   const db = new (sqlite().DatabaseSync)(path);
   db.exec(script);
   db.close();
@@ -113,7 +108,7 @@ describe('the file to import', { timeout: 180_000 }, () => {
   test.each(["ATTACH 'FILE' AS other; CREATE TABLE other.t (x);", "VACUUM INTO 'FILE';"])(
     'writes no other file for %s',
     async sql => {
-      const other = folder();
+      const other = testDirectory();
       await expect(
         imported(fileOf(NOTES + sql.replace('FILE', join(other, 'db')))),
       ).rejects.toThrow('uses no other file');
@@ -156,8 +151,8 @@ describe('the file to import', { timeout: 180_000 }, () => {
     onTestFinished(() => open.close());
     open.exec(`WITH s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s LIMIT 100) INSERT INTO t SELECT 1, zeroblob(3000) FROM s;
       PRAGMA cache_size = 5; BEGIN; UPDATE t SET n = 2`);
-    const crashed = join(folder(), 'a.db');
-    const link = join(folder(), 'link.db');
+    const crashed = join(testDirectory(), 'a.db');
+    const link = join(testDirectory(), 'link.db');
     for (const end of ['', side]) copyFileSync(source + end, crashed + end);
     symlinkSync(crashed, link);
     expect(rowsOf(await imported(link), 'SELECT sum(n) FROM t')).toEqual([100]);
@@ -269,7 +264,7 @@ describe('importFrom', { timeout: 180_000 }, () => {
   });
 
   test('acts once: existing data and a backup come first', async () => {
-    const backups = { store: backupDirectory(folder()) };
+    const backups = { store: backupDirectory(testDirectory()) };
     const cluster = importing(databaseFile(ACCOUNTS), { backups, rejoin: true });
     await cluster.startAll();
     const pay = (id: number) => cluster.db(id).transaction(transfer, { key: 'k' });
@@ -298,7 +293,7 @@ describe('importFrom', { timeout: 180_000 }, () => {
   });
 
   test('names a missing file, and imports it once it is there', async () => {
-    const path = join(folder(), 'late.db');
+    const path = join(testDirectory(), 'late.db');
     const cluster = importing(path, {}, [1]);
     const node = await cluster.start(1);
     await until('it names the file', () =>
@@ -315,7 +310,7 @@ describe('exportDatabase()', { timeout: 180_000 }, () => {
     const old = new FileCluster({}, [1]);
     await old.startAll();
     await old.fill(3);
-    const file = join(folder(), 'bank.db');
+    const file = join(testDirectory(), 'bank.db');
     await exportDatabase(await old.node(1).backup(), file);
     expect(readdirSync(join(file, '..'))).toEqual(['bank.db']);
     expect(rowsOf(file, "SELECT name FROM sqlite_schema WHERE type = 'table'")).toEqual([
@@ -336,7 +331,7 @@ describe('exportDatabase()', { timeout: 180_000 }, () => {
     const pieces = [];
     for await (const piece of await cluster.node(1).backup()) pieces.push(piece);
     const bytes = Buffer.concat(pieces);
-    const target = folder();
+    const target = testDirectory();
     await expect(
       exportDatabase(fileOf(bytes.subarray(0, -3)), join(target, 'a.db')),
     ).rejects.toThrow('cut short');
@@ -361,7 +356,7 @@ test('an export has no deleted rows, and its import gives their space back', {
     .db(1)
     .exec("DELETE FROM notes WHERE rowid <= 1000; DELETE FROM search WHERE body MATCH 'erased'");
   await expect(old.db(1).run('VACUUM')).rejects.toThrow('exportDatabase() writes a compact file');
-  const file = join(folder(), 'out.db');
+  const file = join(testDirectory(), 'out.db');
   await exportDatabase(await old.sql(1).backup(), file);
   expect(readFileSync(file).includes('erased')).toBe(false);
   expect(readdirSync(join(file, '..'))).toEqual(['out.db']);

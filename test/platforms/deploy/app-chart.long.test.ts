@@ -2,10 +2,10 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { samplesOf, textOf } from '../../compat/docs/pages.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { suiteDirectory } from '../../support/directories.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { template } from './charts.ts';
 import { run } from './tools.ts';
@@ -15,8 +15,7 @@ const OF_MANUAL = samplesOf('docs/operate/deploy-with-disks.md', 'yaml')[0]!.tex
 const OF_REFERENCE = samplesOf('docs/reference/helm-app.md', 'yaml')[0]!.text;
 const OF_EXAMPLE = textOf('examples/seats/values.yaml');
 
-const directory = temporaryDirectory();
-afterAll(() => removeDirectory(directory));
+const directory = suiteDirectory();
 
 function valuesArgs(...texts: string[]): string[] {
   return texts.map((text, i) => {

@@ -2,8 +2,8 @@
 
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { describe, expect, test } from 'vitest';
+import { suiteDirectory } from '../../support/directories.ts';
 import { hasHistory } from '../../support/released.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { PLAIN, template, templateOver, writeParentChart, writeReleasedChart } from './charts.ts';
@@ -24,8 +24,7 @@ const ALL_HOOKS = {
   recovery: { from: 'shop-kontiki-0' },
 };
 
-const folder = temporaryDirectory();
-afterAll(() => removeDirectory(folder));
+const folder = suiteDirectory();
 let charts = 0;
 const newPath = (): string => join(folder, `${charts++}`);
 

@@ -3,10 +3,10 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { samplesOf, textOf } from '../../compat/docs/pages.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { PLAIN, PLAIN_VALUES, template, templateOver } from './charts.ts';
 import { run } from './tools.ts';
@@ -27,8 +27,7 @@ function serverArgs(objects: ReturnType<typeof render>): string[] {
 }
 
 function temporaryFile(text: string): string {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   writeFileSync(join(directory, 'file'), text);
   return join(directory, 'file');
 }

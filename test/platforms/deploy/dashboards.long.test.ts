@@ -3,12 +3,12 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { openMetrics } from '../../../src/library/entry/index.ts';
 import { Service } from '../../library/instances/virtual-service.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { ask, b64, must } from '../../support/json-calls.ts';
 import { bytesOf, MemoryBackups } from '../../support/memory-backups.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 import { hasProgram } from '../../support/requirements.ts';
@@ -61,8 +61,7 @@ function check(
   expect(panels.map((panel: Panel) => panel.title)).toEqual(
     expect.arrayContaining(Object.keys(values)),
   );
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   const tests = [{ interval: '1m', input_series: inputSeries(scrapes), promql_expr_test: queries }];
   writeFileSync(join(directory, 'test.yml'), JSON.stringify({ tests }));
   run('promtool', 'test', 'rules', join(directory, 'test.yml'));

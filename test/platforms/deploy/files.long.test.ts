@@ -2,10 +2,10 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { textOf } from '../../compat/docs/pages.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { run } from './tools.ts';
 
@@ -21,8 +21,7 @@ test.runIf(hasProgram('systemd-analyze'))(
 );
 
 test("the server accepts the unit's variables", () => {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   writeFileSync(join(directory, 'secret'), 'x'.repeat(32));
   const text = (textOf(UNIT) + textOf('deploy/systemd/kontiki.env')).replaceAll(
     '/etc/kontiki',

@@ -4,18 +4,18 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Authority } from '../../support/certificates.ts';
+import { suiteDirectory } from '../../support/directories.ts';
 import { fetchRuntime } from '../../support/fetch-tools.mjs';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { pause } from '../../support/process-wait.ts';
 import { RunningProgram } from '../../support/running-program.ts';
 
 const NODE = [process.execPath];
 const SECRET = 'the secret of these tests, 0123456789';
 
-const directory = temporaryDirectory();
-afterAll(() => removeDirectory(directory));
+const directory = suiteDirectory();
 const authority = new Authority(directory);
 const tls = { ...authority.issue('member', ['127.0.0.1']), caFile: authority.certFile };
 

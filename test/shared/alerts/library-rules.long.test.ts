@@ -4,12 +4,12 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { openMetrics } from '../../../src/library/entry/index.ts';
 import { type Node, Service } from '../../library/instances/virtual-service.ts';
 import { applicationOf, serving } from '../../library/run/scenes.ts';
 import type { VirtualLaunchers } from '../../library/run/virtual-launchers.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { hasProgram } from '../../support/requirements.ts';
 
 const RULES = join(import.meta.dirname, '../../../docs/library-alerts.yml');
@@ -193,8 +193,7 @@ async function expectAlerts(
     values: `${all.join(' ')} stale`,
   }));
   const tests = [{ interval: '1m', input_series: input, promql_expr_test: ALL.map(fires) }];
-  const dir = temporaryDirectory();
-  onTestFinished(() => removeDirectory(dir));
+  const dir = testDirectory();
   writeFileSync(join(dir, 'test.yml'), JSON.stringify({ rule_files: [RULES], tests }));
   const run = spawnSync('promtool', ['test', 'rules', join(dir, 'test.yml')], { encoding: 'utf8' });
   expect(run.status, run.stdout + run.stderr).toBe(0);

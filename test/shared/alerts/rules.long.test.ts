@@ -4,9 +4,9 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../support/directories.ts';
 import { b64, must } from '../../support/json-calls.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 import { hasProgram } from '../../support/requirements.ts';
 
@@ -79,8 +79,7 @@ function firing(within: string, names: readonly string[]): object {
 test.runIf(hasPromtool).each(HOURS)(
   'the hour %s raises its alerts and no others',
   (hour, fired, lasting) => {
-    const directory = temporaryDirectory();
-    onTestFinished(() => removeDirectory(directory));
+    const directory = testDirectory();
     const one = {
       interval: '1m',
       input_series: seriesOf(hour),

@@ -6,7 +6,8 @@ import * as current from '../../../src/library/entry/index.ts';
 import { createConsole } from '../../../src/library/frameworks/console.ts';
 import { Store } from '../../library/instances/memory-store.ts';
 import { Authority } from '../../support/certificates.ts';
-import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
+import { freePorts } from '../../support/process-ports.ts';
 import { Relay } from '../../support/process-relay.ts';
 import { buildReleased, LAST_RELEASE } from '../../support/released.ts';
 import { listen } from '../console/service.ts';
@@ -15,8 +16,7 @@ import { inConsole, inLog, inMetrics, inStatus, runCommand, statusOf, summary } 
 const WAIT = { timeout: 90_000, interval: 1000 };
 
 async function startService() {
-  const dir = temporaryDirectory();
-  onTestFinished(() => removeDirectory(dir));
+  const dir = testDirectory();
   const authority = new Authority(dir);
   const tls = { ...authority.issue('member', ['127.0.0.1']), caFile: authority.certFile };
   const checkpoint = { store: new Store(), everyMs: 1000, requireLease: false };

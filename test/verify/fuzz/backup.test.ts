@@ -2,7 +2,6 @@
 
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll } from 'vitest';
 import { systemHost } from '../../../src/core/base/system-host.ts';
 import { encodeUser } from '../../../src/etcd/api/auth-codec.ts';
 import { encodeKeyValue } from '../../../src/etcd/api/common-codec.ts';
@@ -19,12 +18,11 @@ import {
 import { restoreSnapshot } from '../../../src/etcd/server/backup/restore.ts';
 import { withSnapshot } from '../../../src/etcd/server/backup/snapshot-file.ts';
 import { systemServerHost } from '../../../src/etcd/server/system-host.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { suiteDirectory } from '../../support/directories.ts';
 import { fuzz, type Mutator } from './fuzz.ts';
 
 const PAGE_BYTES = 4096;
-const directory = temporaryDirectory();
-afterAll(() => removeDirectory(directory));
+const directory = suiteDirectory();
 
 const entry = (key: string, value: Uint8Array): BoltEntry => ({ key: Buffer.from(key), value });
 

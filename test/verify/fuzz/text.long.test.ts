@@ -2,7 +2,6 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll } from 'vitest';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
 import { parseTxnJson } from '../../../src/cli/store/txn-json.ts';
@@ -13,11 +12,10 @@ import { HistoryError } from '../../../src/verify/check/history.ts';
 import { EdnError } from '../../../src/verify/check/readers/edn.ts';
 import { readJepsenAppend, readJepsenRegister } from '../../../src/verify/check/readers/jepsen.ts';
 import { readJsonLines } from '../../../src/verify/check/readers/json-lines.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { suiteDirectory } from '../../support/directories.ts';
 import { fuzz } from './fuzz.ts';
 
-const directory = temporaryDirectory();
-afterAll(() => removeDirectory(directory));
+const directory = suiteDirectory();
 
 const CONFIG = `---
 name: &name a

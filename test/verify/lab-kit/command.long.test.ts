@@ -4,12 +4,12 @@ import { spawn } from 'node:child_process';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Page } from 'playwright-core';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { SCENARIOS } from '../../../lab/scenarios/index.ts';
 import { commandsIn, samplesOf } from '../../compat/docs/pages.ts';
 import { browserPath, launchBrowser } from '../../support/browser.ts';
+import { suiteDirectory } from '../../support/directories.ts';
 import { endWithThisProcess } from '../../support/process-children.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { NO_FLUSH } from './guide-rules.ts';
 import { LOCAL_READ, NO_TABLE_IN_SNAPSHOT, SERVICE } from './service-bugs.ts';
 import {
@@ -25,8 +25,7 @@ const TEST_MS = 300_000;
 const PAGE = 'docs/guide/lab.md';
 const SERVICE_PAGE = 'docs/guide/lab-service.md';
 const STALE_VOTE = CLASSIC_BUGS.find(({ kind }) => kind === 'votedForStale')!.edits;
-const directory = temporaryDirectory();
-afterAll(() => removeDirectory(directory));
+const directory = suiteDirectory();
 
 function start(args: readonly string[], locale = 'en_US.UTF-8') {
   const env = { ...process.env, INIT_CWD: directory, LC_ALL: locale };

@@ -2,8 +2,8 @@
 
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { expect, test } from 'vitest';
+import { suiteDirectory } from '../../support/directories.ts';
 import { DIRECTED_MUTANTS } from '../mutants/directed-mutants.ts';
 import type { Edit } from '../mutants/mutant.ts';
 import { MUTANTS } from '../mutants/mutants.ts';
@@ -62,8 +62,7 @@ const REVEALED = [
 ];
 
 const TEST_MS = 600_000;
-const directory = temporaryDirectory();
-afterAll(() => removeDirectory(directory));
+const directory = suiteDirectory();
 
 /** Returns the first failure, or '' if all scenarios pass. */
 async function failureWith(edits: readonly Edit[]): Promise<string> {

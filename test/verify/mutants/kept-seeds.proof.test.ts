@@ -1,20 +1,18 @@
 // Each regression seed and directed test still finds its bug when the fix is taken back.
 
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { failureReport, simulate } from '../../../src/verify/sim/simulator.ts';
 import type { SimulateOptions } from '../../../src/verify/sim/types.ts';
+import { suiteDirectory } from '../../support/directories.ts';
 import { KEPT_SEEDS } from '../sim/seeds.ts';
 import { DIRECTED_REGRESSIONS } from './directed-mutants.ts';
 import { plant } from './plant.ts';
 import { failsWith } from './scene.ts';
 
-const dir = mkdtempSync(join(tmpdir(), 'kontiki-kept-'));
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
+const dir = suiteDirectory();
 
 /** A change of the code may make a seed miss its bug. Any of this many seeds from it on may then find the bug. */
 const SEEDS_MAX = 100;

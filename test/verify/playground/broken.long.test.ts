@@ -1,10 +1,8 @@
 // Each rule that can be taken out does harm, and the page knows where to look for it.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { BREAKS_PROPERTY, BROKEN_RULES, hintOf } from '../../../ui/broken.ts';
 import { hunt } from '../../../ui/engine/hunt.ts';
 import { Player } from '../../../ui/engine/player.ts';
@@ -13,6 +11,7 @@ import type { CoreClass } from '../../../ui/engine/server.ts';
 import { knownRun } from '../../../ui/engine/studio.ts';
 import { EN } from '../../../ui/words/en.ts';
 import { ZH } from '../../../ui/words/zh.ts';
+import { suiteDirectory } from '../../support/directories.ts';
 import { MUTANTS } from '../mutants/mutants.ts';
 import { plant } from '../mutants/plant.ts';
 
@@ -20,8 +19,7 @@ const CORE = resolve('src/core/raft/raft.ts');
 /** More than one only where the core has changed since the seed was noted. */
 const SEEDS_MAX = 300;
 
-const dir = mkdtempSync(join(tmpdir(), 'kontiki-broken-'));
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
+const dir = suiteDirectory();
 
 async function coreWithout(rule: string): Promise<CoreClass> {
   const file = join(dir, `${rule}.mjs`);

@@ -7,13 +7,12 @@ import { replayCommand } from '../../../src/cli/sim/sim-text.ts';
 import { Judge } from '../../../src/verify/sim/oracles/judge.ts';
 import { type Plan, shrink, simulate, workloadFor } from '../../../src/verify/sim/simulator.ts';
 import { runHere, runProgram } from '../../cli/program.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { testDirectory } from '../../support/directories.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 
 test.each([1, 2, 3])('seed %i has the same hash and log in a new process', async seed => {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   const trace = join(directory, 'trace.jsonl');
   const lines: string[] = [];
   const { hash } = await simulate({

@@ -1,9 +1,9 @@
 // A database of format 1 is converted whole.
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import {
   AFTER_JOURNAL,
   AT,
@@ -20,9 +20,8 @@ let directory: string;
 const quiet = () => {};
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'kontiki-format-'));
+  directory = testDirectory();
 });
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 describe('a database of format 1', () => {
   test('is converted whole, and its old files go when the new ones are there', async () => {

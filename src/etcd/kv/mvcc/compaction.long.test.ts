@@ -1,10 +1,10 @@
 // Compaction against crashes and against reads of the past. What it hides goes at once; what it
 // removes goes in steps that differ between members, and no answer may depend on them.
 
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import {
   apply,
   bytes,
@@ -29,9 +29,8 @@ import { WatchHub } from '../watch/hub.ts';
 
 let directory: string;
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'kontiki-compaction-'));
+  directory = testDirectory();
 });
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Flushes when told to. */
 const onDisk = (path: string) =>

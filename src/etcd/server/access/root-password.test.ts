@@ -1,12 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
+import { expect, test } from 'vitest';
+import { suiteDirectory } from '../../../../test/support/directories.ts';
 import { systemMemberHost } from '../member/system-host.ts';
 import { checkRootPasswordFile, readRootPassword } from './root-password.ts';
 
-const directory = temporaryDirectory();
-afterAll(() => removeDirectory(directory));
+const directory = suiteDirectory();
 
 function read(content: string | Buffer): string {
   writeFileSync(join(directory, 'password'), content);

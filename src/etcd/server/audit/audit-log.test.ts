@@ -1,8 +1,8 @@
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import { apply, put } from '../../../../test/support/kv-commands.ts';
-import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
 import { until } from '../../../../test/support/process-wait.ts';
 import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
@@ -15,8 +15,7 @@ import { AuditQueue } from './audit-queue.ts';
 import { AuditFile } from './system-audit-file.ts';
 
 function configOf(fileBytesMax = 1e6): AuditConfig & { directory: string } {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   return { directory, path: join(directory, 'audit'), fileBytesMax, olderFilesMax: 2 };
 }
 

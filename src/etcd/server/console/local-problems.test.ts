@@ -1,14 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import { selfSignedFiles } from '../../../core/tls/self-signed.ts';
 import { certificateProblems } from '../../../shared/health/resources.ts';
 import { systemMemberHost } from '../member/system-host.ts';
 
 test('a certificate of a year is reported in its last two weeks, and an unreadable one never', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'kontiki-expiry-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   const { certFile, keyFile } = selfSignedFiles(directory, ['localhost'], 1);
   const afterDays = (days: number) => Date.now() + days * 86_400_000;
   expect(

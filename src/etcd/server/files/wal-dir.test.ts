@@ -1,14 +1,13 @@
 import { cpSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
+import { expect, test } from 'vitest';
+import { suiteDirectory } from '../../../../test/support/directories.ts';
 import { systemHost } from '../../../core/base/system-host.ts';
 import { recoverData } from '../startup/recover.ts';
 import { systemServerHost } from '../system-host.ts';
 import { copiedLog, placeLog, useCopiedLog, walDirOf } from './wal-dir.ts';
 
-const root = temporaryDirectory();
-afterAll(() => removeDirectory(root));
+const root = suiteDirectory();
 const place = (name: string) => placeLog(systemHost, join(root, name, 'member'), join(root, 'wal'));
 
 test('a copy of a data directory gets the log only when the original has left its place', async () => {

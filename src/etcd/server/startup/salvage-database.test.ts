@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import { STATE_MARK, stateMarkData } from '../../../core/replica/driver/apply/state-mark.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
@@ -9,8 +9,7 @@ import { systemDatabaseHost } from '../../kv/lmdb/system-host.ts';
 import { databaseHistory } from './salvage-database.ts';
 
 test('a database in which a read has found damage still shows what it has applied', async () => {
-  const dir = temporaryDirectory();
-  onTestFinished(() => removeDirectory(dir));
+  const dir = testDirectory();
   const mark = { index: 4, term: 2, value: 77 };
   const applied = { index: 9, term: 2 };
   const kv = new KvMachine(await openDatabase(systemDatabaseHost, dir, () => {}));

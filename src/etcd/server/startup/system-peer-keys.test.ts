@@ -1,14 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import { PeerKeys } from './system-peer-keys.ts';
 
 const [MET, OTHER] = ['AB', 'CD'].map(byte => Array(32).fill(byte).join(':')) as [string, string];
 
 test('a stored first contact holds, unless the replicated state names another key', () => {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   writeFileSync(join(directory, 'known-peers'), `7 ${MET}\n`);
   const keys = new PeerKeys(directory);
   const admitted = (named?: string) => {

@@ -1,5 +1,5 @@
-import { expect, onTestFinished, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import { objectMachine } from '../../node/machine/object-machine.ts';
 import { joinCluster } from './join-cluster.ts';
 
@@ -76,8 +76,7 @@ test('a handler that is registered again gets the retry of a run in progress, an
 });
 
 test('a store keeps the state, one line states the set-up, and a later call cannot change it', async () => {
-  const store = temporaryDirectory();
-  onTestFinished(() => removeDirectory(store));
+  const store = testDirectory();
   const lines: string[] = [];
   const logger = { info: (text: string) => lines.push(text) };
   const options = { name: 'orders', store, peers: `${store}/peers`, logger };

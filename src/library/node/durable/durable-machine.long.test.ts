@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import { concatBytes } from '../../../core/base/bytes.ts';
 import { checkDurableMachine } from '../../../verify/testing/index.ts';
 import { DurableStateMachine, devCluster } from '../../entry/index.ts';
@@ -74,8 +74,7 @@ const check = (Machine: typeof FileCounter) =>
   );
 
 test('a durable machine applies each command once across restarts, and a failed disk stops the node', async () => {
-  const dir = temporaryDirectory();
-  onTestFinished(() => removeDirectory(dir));
+  const dir = testDirectory();
   const options = { dir, machine: () => new FileCounter(), snapshotCount: 10, trailingEntries: 1 };
   await using cluster = await devCluster(1, options);
   for (let restarts = 0; restarts < 3; restarts++) {

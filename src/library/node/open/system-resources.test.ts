@@ -1,6 +1,6 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
-import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
 import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
 import { memoryTransport } from '../../../core/replica/system-transport.ts';
 import { selfSignedFiles } from '../../../core/tls/self-signed.ts';
@@ -14,8 +14,7 @@ test.each([
   [0, []],
   [355, ['CERTIFICATE_EXPIRING']],
 ])('after %i days, a node with a certificate of a year reports %j', async (days, names) => {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
+  const directory = testDirectory();
   const cluster = new NodeCluster({ clock: new VirtualClock(Date.now() + days * DAY_MS) });
   cluster.surroundings = { watchResources };
   const recipe = { tls: selfSignedFiles(directory, ['localhost'], 1) };

@@ -1,7 +1,7 @@
 import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import type { Launcher } from '../launcher/launcher.ts';
 import { OpenRequests } from '../launcher/open-requests.ts';
 import { runOnFile } from './file-sql.ts';
@@ -9,8 +9,7 @@ import { runOnFile } from './file-sql.ts';
 const ENDLESS = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n';
 
 test('a read ends where its rows are cut off, and a write runs to its end', async () => {
-  const folder = temporaryDirectory();
-  onTestFinished(() => removeDirectory(folder));
+  const folder = testDirectory();
   const [path, copy] = [join(folder, 'data.db'), join(folder, 'copy.db')];
   writeFileSync(path, '');
   const gate = { arrive: () => 0, pass: () => null };

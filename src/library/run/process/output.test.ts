@@ -4,13 +4,12 @@ import { readdirSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
+import { testDirectory } from '../../../../test/support/directories.ts';
 import { LastLines } from './last-lines.ts';
 import { Output } from './output.ts';
 
 function run(script: string) {
-  const folder = temporaryDirectory();
-  onTestFinished(() => removeDirectory(folder));
+  const folder = testDirectory();
   const targets = [new PassThrough(), new PassThrough()] as const;
   const output = new Output(folder, targets);
   const child = output.handTo(ends => spawn('sh', ['-c', script], { stdio: ['ignore', ...ends] }));

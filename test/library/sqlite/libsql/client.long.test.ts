@@ -14,7 +14,7 @@ import {
 } from '../../../../src/library/sqlite/index.ts';
 import { kontikiDialect } from '../../../../src/library/sqlite/kysely.ts';
 import { testCluster } from '../../../../src/verify/testing/index.ts';
-import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
+import { testDirectory } from '../../../support/directories.ts';
 import { connectionClient } from '../connection-client.ts';
 import { fileCluster, memoryCluster } from '../database.ts';
 import { REBUILD, SCHEMA } from './serve.ts';
@@ -140,8 +140,7 @@ describe('libsqlClient()', { timeout: 60_000 }, () => {
 
   test("runs Drizzle's migrator on all nodes at once, and reports", async () => {
     const cluster = await fileCluster();
-    const migrationsFolder = temporaryDirectory();
-    onTestFinished(() => removeDirectory(migrationsFolder));
+    const migrationsFolder = testDirectory();
     mkdirSync(`${migrationsFolder}/meta`);
     writeFileSync(`${migrationsFolder}/meta/_journal.json`, '{"entries":[{"tag":"0","when":1}]}');
     writeFileSync(

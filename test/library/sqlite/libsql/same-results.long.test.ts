@@ -8,10 +8,10 @@ import {
   type LibsqlError,
   type ResultSet,
 } from '@libsql/client';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
-import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
+import { testDirectory } from '../../../support/directories.ts';
 import { seedRange } from '../../../support/proof.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
 import { connectionClient } from '../connection-client.ts';
@@ -135,8 +135,7 @@ test.each(seedsIn(seedRange({ ci: '1', proof: '1-5' })))(
   "both clients give the results and errors of libSQL's file, with seed %i",
   { timeout: 120_000 },
   async seed => {
-    const directory = temporaryDirectory();
-    onTestFinished(() => removeDirectory(directory));
+    const directory = testDirectory();
     const intMode = seed % 2 ? 'bigint' : 'string';
     const expected = await trace(
       createClient({ url: `file:${join(directory, 'db')}`, intMode }),

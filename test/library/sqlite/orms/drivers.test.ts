@@ -13,7 +13,7 @@ import {
   sqliteDatabase,
 } from '../../../../src/library/sqlite/index.ts';
 import { testCluster } from '../../../../src/verify/testing/index.ts';
-import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
+import { testDirectory } from '../../../support/directories.ts';
 import { memoryCluster } from '../database.ts';
 import { SCHEMA } from '../libsql/serve.ts';
 
@@ -147,8 +147,7 @@ describe('sqlite3Driver()', () => {
 describe('for Prisma', () => {
   test('a migration is applied once, and all or none', async () => {
     const { cluster, db, log } = await memoryCluster(1);
-    const folder = temporaryDirectory();
-    onTestFinished(() => removeDirectory(folder));
+    const folder = testDirectory();
     const migrate = (scripts: Record<string, string>) => {
       for (const [name, script] of Object.entries(scripts)) {
         mkdirSync(`${folder}/${name}`, { recursive: true });
@@ -177,8 +176,7 @@ describe('for Prisma', () => {
 
   test('a migration in another encoding is refused, unless that concerns only its comments', async () => {
     const { cluster, db } = await memoryCluster(1);
-    const folder = temporaryDirectory();
-    onTestFinished(() => removeDirectory(folder));
+    const folder = testDirectory();
     const migrate = (name: string, script: string, encoding: BufferEncoding) => {
       mkdirSync(`${folder}/${name}`, { recursive: true });
       writeFileSync(`${folder}/${name}/migration.sql`, script, encoding);

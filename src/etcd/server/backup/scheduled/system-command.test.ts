@@ -1,14 +1,13 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
+import { testDirectory } from '../../../../../test/support/directories.ts';
 import { runBackupCommand } from './system-command.ts';
 
 let dir: string;
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'kontiki-backups-'));
+  dir = testDirectory();
 });
-afterEach(() => rmSync(dir, { recursive: true }));
 
 function run(command: string, timeoutMs = 60_000): Promise<void> {
   const file = { path: join(dir, 'a b.db'), time: 0, cluster: 'a', revision: 7 };

@@ -1,7 +1,9 @@
 // `npm run check`: the checks that CI runs after `npm test`. No further step starts after a failure.
 
 import { spawn } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { setPriority } from 'node:os';
+import { COMPILE_CACHE } from '../test/support/compile-cache.ts';
 import { answerHelp, bin, ensureBuilt, ensureInstalled, refuseUnknown, root, TSC } from './lib.mjs';
 
 /** The static checks have no time limits, so they yield to the tests, which have. */
@@ -54,6 +56,8 @@ if (given.includes('static')) {
   ]);
 }
 if (given.length === 0 && failed.length === 0) await runStep(ALONE_TESTS);
+// The long tests leave hundreds of megabytes for programs whose temporary folders are gone.
+if (!given.includes('static')) rmSync(COMPILE_CACHE.NODE_COMPILE_CACHE, { recursive: true, force: true });
 if (failed.length > 0) {
   console.error(`FAILED: ${failed.join(', ')}`);
   process.exit(1);

@@ -19,6 +19,7 @@ import { oneNode, openGate } from './one-node.ts';
 import { DATABASES, describeFolder, NAMED, stepsOf } from './steps.ts';
 
 const STEPS = 700;
+const TRIES_MAX = 8;
 const SLEEPER = new Int32Array(new SharedArrayBuffer(4));
 
 /** A process that changes its own subfolder. The same steps on another folder are its model. */
@@ -191,6 +192,15 @@ async function verdictOf({ seed, queueSize = systemQueueSize(), floods = 0.1 }: 
   return verdict;
 }
 
+/** The writers race with the reader, so a single trial can miss a planted bug. */
+async function firstFault(trial: Omit<Trial, 'seed'>): Promise<string> {
+  for (let tries = 0; tries < TRIES_MAX; tries++) {
+    const verdict = await verdictOf({ ...trial, seed: 0 });
+    if (verdict !== 'right') return verdict;
+  }
+  return 'right';
+}
+
 describe.runIf(process.platform === 'linux')(
   'the batches of a folder',
   { timeout: 180_000 },
@@ -206,11 +216,11 @@ describe.runIf(process.platform === 'linux')(
 
     test('come too late without the wait for the events (rule 22)', async () => {
       using _ = vi.spyOn(FolderReader.prototype, 'settle').mockResolvedValue();
-      expect(await verdictOf({ seed: 0, floods: 0 })).not.toBe('right');
+      expect(await firstFault({ floods: 0 })).not.toBe('right');
     });
 
     test('lack changes unless the events are counted (rule 23)', async () => {
-      expect(await verdictOf({ seed: 0, queueSize: Infinity, floods: 1 })).not.toBe('right');
+      expect(await firstFault({ queueSize: Infinity, floods: 1 })).not.toBe('right');
     });
 
     test('are states that it never had after a single reading (rule 25)', async () => {
@@ -220,7 +230,7 @@ describe.runIf(process.platform === 'linux')(
         .spyOn(FolderReader.prototype, 'settle')
         .mockImplementation(() => barrier.call(new Watcher(null as never)));
       using _barrier = vi.spyOn(Watcher.prototype, 'barrier').mockResolvedValue();
-      expect(await verdictOf({ seed: 0, floods: 0 })).toBe(
+      expect(await firstFault({ floods: 0 })).toBe(
         'a batch has a state that the folder never had',
       );
     });

@@ -15,7 +15,8 @@ const clone = suiteDirectory();
 cpSync('scripts', join(clone, 'scripts'), { recursive: true });
 cpSync('package.json', join(clone, 'package.json'));
 for (const folder of ['src', 'test', 'bench']) mkdirSync(join(clone, folder));
-cpSync('test/support/requirements.ts', join(clone, 'test/support/requirements.ts'));
+for (const file of ['test/support/requirements.ts', 'test/support/compile-cache.ts'])
+  cpSync(file, join(clone, file));
 
 test.each(Object.keys(scripts).filter(name => !FORWARDING.includes(name)))(
   'npm run %s answers --help before anything is installed',

@@ -14,6 +14,11 @@ async function lone(start: Start = {}) {
   return Object.assign(cluster, { member: cluster.members[0]! });
 }
 
+async function running(start: Start = {}) {
+  const cluster = await Launchers.start(1, () => start);
+  return Object.assign(cluster, { member: cluster.members[0]! });
+}
+
 function query(path: string, sql: string): unknown {
   const db = new (sqlite().DatabaseSync)(path);
   try {
@@ -54,8 +59,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
       HOST: 'localhost',
       SET_UP: 'PRAGMA page_size = 1024',
     };
-    await using cluster = await lone({ env });
-    await cluster.startAll();
+    await using cluster = await running({ env });
     const { member } = cluster;
     const seen = await member.call('env');
     expect(seen).toMatchObject({ DATA_DIR: 'its own', HOST: '127.0.0.1' });
@@ -66,8 +70,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   test('rule 11: the death of the launcher kills the application, and loses no write', async () => {
-    await using cluster = await lone();
-    await cluster.startAll();
+    await using cluster = await running();
     const { member } = cluster;
     const pid = await member.call('pid');
     await member.call('add', 'a');
@@ -83,8 +86,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   test('a sole node with damaged data names the step that begins again with the file', async () => {
-    await using cluster = await lone();
-    await cluster.startAll();
+    await using cluster = await running();
     const { member } = cluster;
     await member.call('add', 'a');
     await member.stop();
@@ -99,8 +101,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   test('rule 15: a file that is changed right after a crash is set aside', async () => {
-    await using cluster = await lone();
-    await cluster.startAll();
+    await using cluster = await running();
     const { member } = cluster;
     await member.call('add', 'a');
     await member.stop('SIGKILL');
@@ -145,8 +146,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   test('rule 18: a read stays right after the application has closed its -shm file, until a large WAL restarts it', async () => {
-    await using cluster = await lone({ env: { SET_UP: 'PRAGMA synchronous = OFF' } });
-    await cluster.startAll();
+    await using cluster = await running({ env: { SET_UP: 'PRAGMA synchronous = OFF' } });
     const { member } = cluster;
     const report = `
       db.exec(\`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200)
@@ -175,8 +175,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
 
   test('rule 11: the death of the launcher kills a server in another session, without the mark in its environment', async () => {
     const script = 'exec setsid --fork --wait env -u _KONTIKI_START "$0" --no-warnings "$1"';
-    await using cluster = await lone({ command: ['sh', '-c', script, process.execPath, APP] });
-    await cluster.startAll();
+    await using cluster = await running({ command: ['sh', '-c', script, process.execPath, APP] });
     const pid = await cluster.member.call('pid');
     cluster.member.process.kill('SIGKILL');
     await until(
@@ -203,11 +202,10 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   test('rules 11 and 16: a stop waits for requests and the whole group, and leaves a file that the user may change', async () => {
-    await using cluster = await lone({
+    await using cluster = await running({
       env: { ON_TERM: 'write' },
       flags: ['--stop-timeout', '90s'],
     });
-    await cluster.startAll();
     const { member } = cluster;
     const slow = member.call('slow', '1500');
     await member.call('add', 'a');
@@ -244,11 +242,10 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   test('rule 11: an application that ignores the signal is killed at its limit', async () => {
-    await using cluster = await lone({
+    await using cluster = await running({
       env: { ON_TERM: 'ignore' },
       flags: ['--stop-timeout', '3s'],
     });
-    await cluster.startAll();
     const pid = await cluster.member.call('pid');
     expect([await cluster.member.stop(), isAlive(pid)]).toEqual([0, false]);
     expect(cluster.member.log).toContain('was killed');
@@ -277,8 +274,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   test('rules 14 and 15: a copy of an earlier cluster makes it wait, and a file of the user is set aside', async () => {
-    await using cluster = await lone();
-    await cluster.startAll();
+    await using cluster = await running();
     const { member } = cluster;
     await member.call('add', 'a');
     await member.stop('SIGKILL');
@@ -301,8 +297,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   test('rule 15: a second node waits for the same path, also through a link, until a signal', async () => {
-    await using cluster = await lone();
-    await cluster.startAll();
+    await using cluster = await running();
     await using other = await lone();
     fs.symlinkSync(cluster.member.file, other.member.file);
     // The port is taken too, as by an earlier launcher outside a container.
@@ -320,8 +315,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   ] as const)(
     'rule 15: an overlapping deploy with %s takes over after %s',
     async ([port, signal]) => {
-      await using cluster = await lone();
-      await cluster.startAll();
+      await using cluster = await running();
       const old = cluster.member;
       await using other = await lone();
       const isShared = port === 'the same port';
@@ -339,8 +333,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   );
 
   test('rule 9: the answer of an application that overwrites its file does not pass', async () => {
-    await using cluster = await lone();
-    await cluster.startAll();
+    await using cluster = await running();
     const { member } = cluster;
     await member.call('add', 'a');
     const code = 'fs.writeFileSync(process.env.DB, Buffer.alloc(8192))';
@@ -462,8 +455,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   test('a process outside the command that keeps the file open fails to write the earlier copy, and a left file is not taken from it', async () => {
-    await using cluster = await lone();
-    await cluster.startAll();
+    await using cluster = await running();
     const { member } = cluster;
     const open = () => {
       const db = new (sqlite().DatabaseSync)(member.file);

@@ -8,6 +8,8 @@ import {
   workloadFor,
 } from '../../../src/verify/sim/simulator.ts';
 
+type Plan = NonNullable<Parameters<typeof sweep>[0]['plan']>;
+
 /** What speaks only when something is broken, and what other stacks look at. */
 const ELSEWHERE =
   /^(A-24 undecided|effects|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|schema|stopped|holder|due|map|founding|handOver|settles|declared|flapping|reportedLoss|chosenBackup|resized|restored|snapshotIsolated|noLoss|outage)$/;
@@ -25,11 +27,16 @@ const OF_SERVERS = [
 const NEED_CRASH: readonly string[] = ['held', 'tornWrites'];
 const SHORT = { durationMs: 5000 } as const;
 
-describe('a sweep', () => {
-  test('100 short seeds of the core break nothing', { timeout: 120_000 }, async () => {
-    const createWorkload = workloadFor('core');
-    const summary = await sweep({ first: 1, last: 100, createWorkload, plan: SHORT });
-    expect(summary.failures).toEqual([]);
+/** Runs the seeds, and expects that none fails. */
+async function soundSweep(stack: 'core' | 'kv' | 'node', plan: Plan, last: number, first = 1) {
+  const summary = await sweep({ first, last, stack, createWorkload: workloadFor(stack), plan });
+  expect(summary.failures, JSON.stringify(plan)).toEqual([]);
+  return summary;
+}
+
+describe('a sweep', { timeout: 120_000 }, () => {
+  test('100 short seeds of the core break nothing', async () => {
+    const summary = await soundSweep('core', SHORT, 100);
     expect(summary.seeds).toBe(100);
     // A sweep that never commits or never elects proves nothing.
     expect(summary.acknowledged).toBeGreaterThan(1500);
@@ -40,7 +47,7 @@ describe('a sweep', () => {
     }
   });
 
-  test('seeds of servers check their own properties', { timeout: 120_000 }, async () => {
+  test('seeds of servers check their own properties', async () => {
     const plan = {
       servers: true,
       nodes: 1,
@@ -48,23 +55,18 @@ describe('a sweep', () => {
       operationsPerSecond: 4,
       classes: [],
     };
-    const summary = await sweep({ first: 1, last: 2, createWorkload: workloadFor('core'), plan });
-    expect(summary.failures).toEqual([]);
+    const summary = await soundSweep('core', plan, 2);
     for (const id of OF_SERVERS) expect(summary.checks[id] ?? 0, id).toBeGreaterThan(0);
   });
 
-  test('seeds that restore on purpose check the chosen backup', { timeout: 120_000 }, async () => {
+  test('seeds that restore on purpose check the chosen backup', async () => {
     const plan = { nodes: 1, durationMs: 1000, classes: ['restoreOnPurpose'] } as const;
-    const summary = await sweep({ first: 1, last: 4, createWorkload: workloadFor('core'), plan });
-    expect(summary.failures).toEqual([]);
+    const summary = await soundSweep('core', plan, 4);
     expect(summary.checks['chosenBackup']).toBeGreaterThan(0);
   });
 
-  test('30 seeds with the key-value store break nothing', { timeout: 120_000 }, async () => {
-    const createWorkload = workloadFor('kv');
-    const options = { stack: 'kv', createWorkload, plan: SHORT } as const;
-    const summary = await sweep({ first: 1, last: 30, ...options });
-    expect(summary.failures).toEqual([]);
+  test('30 seeds with the key-value store break nothing', async () => {
+    const summary = await soundSweep('kv', SHORT, 30);
     expect(summary.acknowledged).toBeGreaterThan(300);
     // Leases, and reads of the past beside compactions, which no history of clients judges.
     for (const id of ['A-32', 'A-33', 'caughtUp'])
@@ -72,11 +74,8 @@ describe('a sweep', () => {
     expect(summary.marks['leaseWithKeysRevoked']).toBeGreaterThan(0);
   });
 
-  test('10 seeds with nodes as users embed them break nothing', { timeout: 120_000 }, async () => {
-    const createWorkload = workloadFor('node');
-    const options = { stack: 'node', createWorkload, plan: SHORT } as const;
-    const summary = await sweep({ first: 1, last: 10, ...options });
-    expect(summary.failures).toEqual([]);
+  test('10 seeds with nodes as users embed them break nothing', async () => {
+    const summary = await soundSweep('node', SHORT, 10);
     expect(summary.acknowledged).toBeGreaterThan(150);
     for (const id of ['A-13', 'A-22', 'A-24', 'answer', 'changes', 'once']) {
       expect(summary.checks[id] ?? 0, id).toBeGreaterThan(0);
@@ -86,52 +85,37 @@ describe('a sweep', () => {
       expect(summary.marks[mark], mark).toBeGreaterThan(0);
   });
 
-  test('3 seeds with stored schedules break nothing', { timeout: 120_000 }, async () => {
-    const options = { createWorkload: workloadFor('node'), plan: NAMED_PLANS.stored!('node') };
-    const summary = await sweep({ first: 1, last: 3, stack: 'node', ...options });
-    expect(summary.failures).toEqual([]);
+  test('3 seeds with stored schedules break nothing', async () => {
+    const summary = await soundSweep('node', NAMED_PLANS.stored!('node'), 3);
     expect(summary.checks.due).toBeGreaterThan(100);
   });
 
-  test('3 seeds with migrations in rolling updates break nothing', {
-    timeout: 120_000,
-  }, async () => {
-    const options = { createWorkload: workloadFor('node'), plan: NAMED_PLANS.migrations!('node') };
-    const summary = await sweep({ first: 1, last: 3, stack: 'node', ...options });
-    expect(summary.failures).toEqual([]);
+  test('3 seeds with migrations in rolling updates break nothing', async () => {
+    const summary = await soundSweep('node', NAMED_PLANS.migrations!('node'), 3);
     // The first of each run creates the schema.
     expect(summary.marks['migrated']).toBeGreaterThan(3);
     expect(summary.checks.schema).toBeGreaterThan(100);
   });
 
-  test('every kind of state changes while a snapshot is written', {
-    timeout: 120_000,
-  }, async () => {
+  test('every kind of state changes while a snapshot is written', async () => {
     const busy = { nodes: 3, sessionShare: 1, operationsPerSecond: 20, snapshotCount: 20 };
     const calm = { classes: ['snapshot' as const], durationMs: 6000, liveness: false };
     const plan = { ...NAMED_PLANS.stored!('node'), ...busy, ...calm };
-    const createWorkload = workloadFor('node');
     // Seed 5 is the first whose nodes also use locks and maps.
-    const summary = await sweep({ first: 5, last: 5, stack: 'node', createWorkload, plan });
-    expect(summary.failures).toEqual([]);
+    const summary = await soundSweep('node', plan, 5, 5);
     for (const kind of ['machine', 'maps', 'locks', 'stored-schedules', 'sessions'])
       expect(summary.marks[`changedDuringSnapshot.${kind}`], kind).toBeGreaterThan(0);
   });
 
-  test('nodes that come back empty, or elsewhere, harm nobody', {
-    timeout: 120_000,
-  }, async () => {
-    const createWorkload = workloadFor('node');
+  test('nodes that come back empty, or elsewhere, harm nobody', async () => {
     const classes = [...NODE_FAULT_CLASSES, 'crash' as const, 'lostDisk' as const];
     const plan = { nodes: 3, durationMs: 15_000, faultEveryMs: 1500, classes, emptyDiskShare: 1 };
-    const summary = await sweep({ first: 1, last: 6, stack: 'node', createWorkload, plan });
-    expect(summary.failures).toEqual([]);
+    const summary = await soundSweep('node', plan, 6);
     for (const name of NODE_FAULT_CLASSES) expect(summary.faults[name], name).toBeGreaterThan(0);
     expect(summary.marks['startedEmpty']).toBeGreaterThan(0);
   });
 
-  test('every class of fault happens when it is asked for', { timeout: 120_000 }, async () => {
-    const createWorkload = workloadFor('core');
+  test('every class of fault happens when it is asked for', async () => {
     const rate = (name: string, wanted: string) => (name === wanted ? 0.05 : 0);
     for (const name of FAULT_CLASSES) {
       const plan = {
@@ -150,16 +134,12 @@ describe('a sweep', () => {
         reorderRate: rate(name, 'reorder'),
         corruptRate: rate(name, 'corrupt'),
       };
-      const summary = await sweep({ first: 1, last: 3, createWorkload, plan });
-      expect(summary.failures, name).toEqual([]);
+      const summary = await soundSweep('core', plan, 3);
       expect(summary.faults[name] ?? 0, name).toBeGreaterThan(0);
     }
   });
 
-  test('damage beyond what a cluster can survive stops it, and makes it say nothing wrong', {
-    timeout: 120_000,
-  }, async () => {
-    const createWorkload = workloadFor('core');
+  test('damage beyond what a cluster can survive stops it, and makes it say nothing wrong', async () => {
     const plan = {
       durationMs: 10_000,
       nodes: 3,
@@ -167,15 +147,13 @@ describe('a sweep', () => {
       faultEveryMs: 500,
       beyondAtlas: true,
     } as const;
-    const { marks, failures } = await sweep({ first: 1, last: 12, createWorkload, plan });
-    expect(failures).toEqual([]);
+    const { marks } = await soundSweep('core', plan, 12);
     for (const mark of ['beyondAtlas', 'refusedDamage']) {
       expect(marks[mark], mark).toBeGreaterThan(0);
     }
   });
 
-  test('a damaged copy of the state costs no node its life', { timeout: 120_000 }, async () => {
-    const createWorkload = workloadFor('core');
+  test('a damaged copy of the state costs no node its life', async () => {
     const plan = {
       durationMs: 20_000,
       nodes: 3,
@@ -187,15 +165,11 @@ describe('a sweep', () => {
       snapshotChunkBytes: 256,
       operationsPerSecond: 32,
     } as const;
-    const { marks, failures } = await sweep({ first: 1, last: 30, createWorkload, plan });
-    expect(failures).toEqual([]);
+    const { marks } = await soundSweep('core', plan, 30);
     expect(marks.copyRotted).toBeGreaterThan(0);
   });
 
-  test('a lost disk that an empty one replaces under the old id is found out, and harms nobody', {
-    timeout: 120_000,
-  }, async () => {
-    const createWorkload = workloadFor('core');
+  test('a lost disk that an empty one replaces under the old id is found out, and harms nobody', async () => {
     const plan = {
       durationMs: 10_000,
       nodes: 5,
@@ -204,15 +178,13 @@ describe('a sweep', () => {
       faultEveryMs: 2000,
       emptyDiskShare: 1,
     } as const;
-    const { marks, failures } = await sweep({ first: 1, last: 12, createWorkload, plan });
-    expect(failures).toEqual([]);
+    const { marks } = await soundSweep('core', plan, 12);
     for (const mark of ['startedEmpty', 'lossDetected', 'refusedCondemned']) {
       expect(marks[mark], mark).toBeGreaterThan(0);
     }
   });
 
-  test('what should happen now and then does', { timeout: 120_000 }, async () => {
-    const createWorkload = workloadFor('core');
+  test('what should happen now and then does', async () => {
     const plan = {
       durationMs: 15_000,
       nodes: 3,
@@ -222,8 +194,7 @@ describe('a sweep', () => {
       trailingEntries: 0,
       operationsPerSecond: 30,
     } as const;
-    const { marks, failures } = await sweep({ first: 1, last: 12, createWorkload, plan });
-    expect(failures).toEqual([]);
+    const { marks } = await soundSweep('core', plan, 12);
     const wanted = [
       'membershipChanged',
       'outsiderHeard',

@@ -4,8 +4,7 @@
 import { type Browser, chromium } from 'playwright-core';
 import { findProgram, requirement } from './requirements.ts';
 
-/** The headless shell is first, because the full browser also renders its own toolbar for each window. */
-const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome-stable', 'google-chrome', 'chrome'];
+const NAMES = ['chromium', 'chromium-browser', 'google-chrome-stable', 'google-chrome', 'chrome'];
 /** Without these it looks for updates on the network at every start. */
 const QUIET = [
   '--disable-gpu',

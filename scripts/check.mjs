@@ -57,7 +57,8 @@ if (given.includes('static')) {
 }
 if (given.length === 0 && failed.length === 0) await runStep(ALONE_TESTS);
 // The long tests leave hundreds of megabytes for programs whose temporary folders are gone.
-if (!given.includes('static')) rmSync(COMPILE_CACHE.NODE_COMPILE_CACHE, { recursive: true, force: true });
+if (!given.includes('static'))
+  rmSync(COMPILE_CACHE.NODE_COMPILE_CACHE, { recursive: true, force: true });
 if (failed.length > 0) {
   console.error(`FAILED: ${failed.join(', ')}`);
   process.exit(1);

@@ -230,9 +230,7 @@ describe.runIf(process.platform === 'linux')(
         .spyOn(FolderReader.prototype, 'settle')
         .mockImplementation(() => barrier.call(new Watcher(null as never)));
       using _barrier = vi.spyOn(Watcher.prototype, 'barrier').mockResolvedValue();
-      expect(await firstFault({ floods: 0 })).toBe(
-        'a batch has a state that the folder never had',
-      );
+      expect(await firstFault({ floods: 0 })).toBe('a batch has a state that the folder never had');
     });
   },
 );

@@ -13,7 +13,7 @@ async function keepBooking(caller) {
     const failure = await book(origins[attempt % origins.length], seat).catch(
       error => `${error.cause ?? error}`,
     );
-    console.log(failure === null ? seat : `failed: ${failure}`);
+    console.log(failure === null ? seat : `failed at ${new Date().toISOString()}: ${failure}`);
     if (failure === null) n++;
     await pause(200);
   }

@@ -210,6 +210,13 @@ test(
   TEST_MS,
 );
 
+test('the reference on TLS: the certificate is of its CA, for its address', async () => {
+  for (const line of commandsOf('docs/reference/tls.md')) await start(line).ended();
+  const verify = 'openssl verify -CAfile ca.pem -verify_ip 10.0.0.1 -purpose';
+  for (const purpose of ['sslserver', 'sslclient'])
+    expect(await start(`${verify} ${purpose} a.pem`).ended()).toContain('a.pem: OK');
+});
+
 const SIMULATIONS = commandsOf('docs/internals/simulator.md');
 /** test/verify/lab-kit/command.long.test.ts runs these. */
 for (const line of ['docs/guide/lab.md', 'docs/guide/lab-service.md'].flatMap(page =>

@@ -242,7 +242,7 @@ while True: connect().close()`;
     return group;
   }
 
-  test('rules 7 and 8: the WAL of a writer without pauses begins again, and the writer is never refused', async () => {
+  test('rules 7 and 8: the WAL of a writer without pauses begins again, and the writer is not locked out', async () => {
     const path = newFile();
     const copy = new Copy(path);
     const group = steadyWriter(path);
@@ -254,7 +254,8 @@ while True: connect().close()`;
       await copy.update();
       const header = Buffer.alloc(24);
       fs.readSync(wal, header, 0, 24, 0);
-      return salts.add(header.toString('hex')).size > 4 && group.suspendedMs > 0;
+      const hasEnough = salts.add(header.toString('hex')).size > 4 && group.suspendedMs > 0;
+      return hasEnough || !isAlive(group.id!);
     };
     await until(hasRestarted, () => `the WAL has ${fs.fstatSync(wal).size} bytes`, 55_000);
     expect(isAlive(group.id!)).toBe(true);

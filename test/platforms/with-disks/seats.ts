@@ -46,8 +46,11 @@ export async function liveAsSeats(lab: Lab, project: string) {
     manual('KONTIKI_RESTORE_FROM-'),
   );
   await seats.change('a recovery from two lost volumes', 3, async () => {
-    await seats.kubectl('delete', 'pvc', 'data-seats-0', 'data-seats-2', '--wait=false');
-    await seats.kubectl('delete', 'pod', 'seats-0', 'seats-2');
+    const emptyOthers = async () => {
+      await seats.kubectl('delete', 'pvc', 'data-seats-0', 'data-seats-2', '--wait=false');
+      await seats.kubectl('delete', 'pod', 'seats-0', 'seats-2');
+    };
+    await emptyOthers();
     const [deleteClaims, recover] = ['kubectl delete pvc', 'pvc data-shop-0 data-shop-2'];
     await manual(recover, { VALUE: 'seats-1', [deleteClaims]: `# ${deleteClaims}` });
     const VALUE = await eventually('the loss is reported', async () => {
@@ -55,6 +58,14 @@ export async function liveAsSeats(lab: Lab, project: string) {
       return /KONTIKI_RECOVER_FROM=(\S+)/.exec(log)?.[1];
     });
     await manual(recover, { VALUE });
+    const SCHEDULED = '-o=jsonpath={.status.conditions[?(@.type=="PodScheduled")].status}';
+    const isScheduled = await eventually('the scheduler has seen the chosen pod', () =>
+      seats.kubectl('get', 'pod', 'seats-1', SCHEDULED).then(
+        status => status || null,
+        () => null,
+      ),
+    );
+    if (isScheduled === 'False') await emptyOthers();
     await seats.isHealthy(3);
     await manual('KONTIKI_RECOVER_FROM-');
   });

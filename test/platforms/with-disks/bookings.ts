@@ -7,6 +7,8 @@ import { createInterface } from 'node:readline';
 import { eventually } from '../deployment/steps.ts';
 import type { Lab } from '../lab/lab.ts';
 
+/** As in bookings.mjs, where each seat begins with the letter of its caller. */
+const CALLERS = 4;
 const PRINT = 'fetch(process.argv[1]).then(r => r.ok ? r.text() : "null").then(console.log)';
 
 export class Bookings implements Disposable {
@@ -36,12 +38,13 @@ export class Bookings implements Disposable {
   }
 
   /**
-   * Waits for further writes, and then finds all seats.
+   * Waits for a further write of each caller, so that no earlier request can still fail. Then finds all seats.
    * @param mayLose The range of `acknowledged` that a restore has dropped.
    */
   async check(mayLose: readonly [from: number, to: number] = [0, 0]): Promise<void> {
-    const wanted = this.acknowledged.length + 5;
-    await eventually('writes are acknowledged', () => this.acknowledged.length >= wanted);
+    const before = this.acknowledged.length;
+    const callers = () => new Set(this.acknowledged.slice(before).map(seat => seat[0]));
+    await eventually('writes are acknowledged', () => callers().size === CALLERS);
     const expected = [...this.acknowledged];
     const stored = new Set((await this.rows()).map(({ id }) => id));
     for (const seat of expected.slice(...mayLose)) if (!stored.has(seat)) this.#lost.add(seat);

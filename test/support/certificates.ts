@@ -15,6 +15,9 @@ export interface Issued {
   readonly keyFile: string;
 }
 
+/** Python refuses a CA without a key usage. */
+const OF_AN_AUTHORITY = ['basicConstraints = critical, CA:TRUE', 'keyUsage = keyCertSign, cRLSign'];
+
 export class Authority {
   readonly certFile: string;
   readonly #dir: string;
@@ -28,11 +31,10 @@ export class Authority {
     const config = this.#write('cnf', [
       ...['[req]', 'distinguished_name = dn', '[dn]', '[ca]', 'default_ca = own', '[own]'],
       ...[`database = ${this.#write('index', [])}`, 'default_md = sha256'],
-      ...['default_crl_days = 2', '[authority]', 'basicConstraints = critical, CA:TRUE'],
+      ...['default_crl_days = 2', '[authority]', ...OF_AN_AUTHORITY],
     ]);
     if (parent !== undefined) {
-      const usage = 'keyUsage = keyCertSign, cRLSign';
-      parent.#sign(name, ['basicConstraints = critical, CA:TRUE', usage, ...extensions]);
+      parent.#sign(name, [...OF_AN_AUTHORITY, ...extensions]);
       return;
     }
     const subject = ['-subj', `/CN=${name}`, '-config', config, '-extensions', 'authority'];

@@ -212,7 +212,7 @@ test(
 
 test('the reference on TLS: the certificate is of its CA, for its address', async () => {
   for (const line of commandsOf('docs/reference/tls.md')) await start(line).ended();
-  const verify = 'openssl verify -CAfile ca.pem -verify_ip 10.0.0.1 -purpose';
+  const verify = 'openssl verify -x509_strict -CAfile ca.pem -verify_ip 10.0.0.1 -purpose';
   for (const purpose of ['sslserver', 'sslclient'])
     expect(await start(`${verify} ${purpose} a.pem`).ended()).toContain('a.pem: OK');
 });

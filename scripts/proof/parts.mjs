@@ -147,7 +147,8 @@ export function proofParts(isNight) {
         ...vitest('test/verify/fuzz'),
         { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },
       ]),
-      mutation: step(120, ...['core', 'library'].map(mutation)),
+      // The proof's further seeds of the core's tests would take an hour, and fail no further mutant.
+      mutation: step(120, [...mutation('core'), { KONTIKI_PROOF: '0' }], mutation('library')),
     },
     library: {
       'library-tests': step(120, ...testsOf('core', 'shared', 'library')),

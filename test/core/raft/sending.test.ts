@@ -190,3 +190,8 @@ describe('a proposal', () => {
     ]);
   });
 });
+
+test("a follower forwards a proposal in its leader's term", () => {
+  const r = follower();
+  expect(r.propose(1).sent).toMatchObject([{ kind: 'forward', to: 2, term: r.state.currentTerm }]);
+});

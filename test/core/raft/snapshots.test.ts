@@ -98,6 +98,17 @@ describe('a leader that sends a snapshot', () => {
     expect(ticksUntilRead(r)).toBe(Infinity);
   });
 
+  test('probes after it if the reply may be that of an earlier member with this id', () => {
+    const r = leader({ snapshot: metaAt(5), entries: [entry(6, 1)] });
+    r.change('addLearner 4');
+    r.hear('appendRejected', 4, { rejected: r.progress(4).nextIndex - 1 });
+    r.do(chunk(0, 5, 4));
+    expect(r.hear('snapshotReply', 4, { lastIndex: 5, next: INSTALLED })).toMatchObject({
+      sent: [{ to: 4, prev: at(5, 1), acknowledged: 0 }],
+      snapshotReads: [],
+    });
+  });
+
   test('stops when a late acknowledgement shows that the log suffices', () => {
     const r = halfway();
     expect(r.hear('appendAccepted', 2, { match: 4 }).sent).toEqual([]);

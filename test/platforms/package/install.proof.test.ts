@@ -98,7 +98,7 @@ describe.skipIf(!existsSync(join(root, '.git'))).each(INSTALLERS)(
       const project = await install(installCommands('a tarball'));
       await expectWorking(project);
       copyFileSync(join(root, '.github/library-smoke.mjs'), join(project, 'smoke.mjs'));
-      await run(project, 'node smoke.mjs');
+      await run(project, 'KONTIKI_ONE_MACHINE=true node smoke.mjs');
       await run(project, 'npm install --global --prefix global ./kontiki-*.tgz');
       expect(await run(project, 'global/bin/kontiki --version')).toMatch(/^kontiki \d/);
     });

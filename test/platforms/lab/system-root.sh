@@ -12,7 +12,8 @@ ldd $(grep bin/ tmp/files) /lib/systemd/systemd "$node" 2>/dev/null | grep -o '=
 tar -c --no-recursion -T tmp/files 2>/dev/null | tar -x --keep-directory-symlink
 tar -ch --hard-dereference -T tmp/libraries 2>/dev/null | tar -x --keep-directory-symlink
 touch etc/{machine-id,login.defs}
-cp /etc/os-release etc
+# The cache finds the libraries that are outside the usual folders.
+cp /etc/{os-release,ld.so.cache} etc
 echo root:x:0:0::/root:/bin/sh >etc/passwd
 echo root:x:0: >etc/group
 

@@ -91,6 +91,8 @@ const { metafile } = await build({
   format: 'esm',
   platform: 'node',
   target: 'node26',
+  // Node 20 and 22 must parse the library, or it could not tell their users to upgrade.
+  supported: { using: false },
   ...bundling,
   logLevel: 'error',
 });

@@ -22,10 +22,12 @@ import { root } from '../../scripts/lib.mjs';
 import { fetchNode, fetchNpm } from '../support/fetch-tools.mjs';
 
 const PAIRS = ['26.1.0/11', '26/12'];
-/** All that the copy finds in PATH, beside Node and npm. Every Unix system has these. */
+/** All that the copy finds in PATH, beside Node and npm. Every Unix system has these, but for `setsid`, which only tests for Linux use. */
 const BASIC_PROGRAMS = [
   'sh',
   'env',
+  'seq',
+  'setsid',
   'cat',
   'echo',
   'printf',

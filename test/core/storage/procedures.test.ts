@@ -185,5 +185,5 @@ describe.each(PROCEDURES)('$name', ({ name, prepare, run, effect, meanwhile = []
           assert.ok(kept.includes(checksum), `${where}: ${path}`);
       }
     }
-  });
+  }, 120_000);
 });

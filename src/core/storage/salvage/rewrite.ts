@@ -45,7 +45,7 @@ export async function beginSalvage(disk: Disk, kept: Path): Promise<void> {
     await copy.sync();
     await copy.close();
   }
-  await disk.syncDir(kept);
+  for (const dir of [kept, '']) await disk.syncDir(dir);
   await replaceFile(disk, MARKER, UNFINISHED);
 }
 

@@ -121,6 +121,8 @@ describe.each(['request', 'answer'] as const)('the framing of a mutated %s', kin
     for (let i = 0; i < ROUNDS; i++) {
       const valid = message(dice) + (kind === 'request' ? message(dice) : '');
       const text = mutated(dice, valid);
+      // Node's client reports no message for an interim answer.
+      if (/^[\r\n]*HTTP\/1\.[01] 1/.test(text)) continue;
       const [own, other] = [ours([text], interpret), await nodes(text, kind)];
       const about = JSON.stringify(text);
       expect(ours(split(dice, text), interpret).messages, about).toEqual(own.messages);

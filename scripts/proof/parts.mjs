@@ -147,7 +147,7 @@ export function proofParts(isNight) {
         ...vitest('test/verify/fuzz'),
         { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },
       ]),
-      // The proof's further seeds of the core's tests would take an hour, and fail no further mutant.
+      // The proof's further seeds of the core's tests take over half an hour, and fail no further mutant.
       mutation: step(120, [...mutation('core'), { KONTIKI_PROOF: '0' }], mutation('library')),
     },
     library: {

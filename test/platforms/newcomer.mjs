@@ -22,7 +22,7 @@ import { root } from '../../scripts/lib.mjs';
 import { fetchNode, fetchNpm } from '../support/fetch-tools.mjs';
 
 const PAIRS = ['26.1.0/11', '26/12'];
-/** All that the copy finds in PATH, beside Node and npm. Every Unix system has these, but for `setsid`, which only tests for Linux use. */
+/** All that the copy finds in PATH, beside Node and npm. Every Linux has these. */
 const BASIC_PROGRAMS = [
   'sh',
   'env',

@@ -125,6 +125,17 @@ describe('a voter that cannot apply a command', () => {
     expect(await c.totals()).toEqual([10, 10, 10]);
   });
 
+  test('stops too if it misses a status or two of that majority', async () => {
+    const c = await (await start()).deploy({ isBroken: true }, 3);
+    const follower = c.at(1).isLeader ? 2 : 1;
+    expect(c.at(3).isLeader).toBe(false);
+    c.network.cut(follower, 3);
+    await c.send(3 - follower, 'rare');
+    await c.clock.advance(700);
+    c.network.healAll();
+    await expect(c.run(c.at(3).closed)).rejects.toMatchObject({ code: 'MACHINE_FAILED' });
+  });
+
   test('gives up its locks, keeps the quorum, and resumes from a copy', async () => {
     const c = await (await start()).deploy({ isBroken: true }, 2, 3);
     const lock = await c.run(c.at(2).lock('a'));

@@ -222,14 +222,16 @@ describe('migrations', { timeout: 180_000 }, () => {
     mine.close();
   });
 
-  test('an old command that needs the new schema stops the updated node, and no node diverges', async () => {
+  test('an old command that needs the new schema stalls the updated node, and no node diverges', async () => {
     const cluster = await filled();
     cluster.machine = careless;
     const updated = await cluster.restart(1);
     await expect(updated.propose(TRANSFER, SOON)).rejects.toMatchObject({ outcome: 'not-applied' });
     await using session = cluster.node(2).session();
     expect(await session.propose(TRANSFER)).toBe(98);
-    await expect(updated.closed).rejects.toThrow(/needs a migration after number 1.*schemaVersion/);
+    // Whether it then stops or fetches a copy depends on the others' statuses: deploys.long.test.ts.
+    const stall = /^1 .*has stalled.*needs a migration after number 1.*schemaVersion/;
+    await until('node 1 stalls', () => cluster.log.some(line => stall.test(line)));
     cluster.machine = () => careless(true);
     expect(await (await cluster.restart(1)).read(balances)).toEqual({ a: 98, b: 102 });
   });

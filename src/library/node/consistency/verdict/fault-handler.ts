@@ -233,7 +233,7 @@ export class FaultHandler {
       fault,
       config: raft.config,
       leader: raft.leader,
-      isFetching: this.#last.action === 'fetch',
+      isFetching: this.#last.action === 'fetch' && this.#last.polls >= POLLS_TO_ACT,
       intact: ids(intact),
       stalled: ids(stalled),
     };

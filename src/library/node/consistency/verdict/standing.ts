@@ -25,7 +25,7 @@ export interface StandingFacts {
   readonly fault: Fault;
   readonly config: Pick<Configuration, 'voters' | 'outgoing'>;
   readonly leader: NodeId;
-  /** The last decision was to fetch. Of two stalled nodes, the slower one would otherwise stop in the middle of its copy. */
+  /** The node has decided to fetch. Of two stalled nodes, the slower one would otherwise stop in the middle of its copy. */
   readonly isFetching?: boolean;
   /** Other nodes, by their recent statuses. One that is silent is in neither list. */
   readonly intact: readonly NodeId[];

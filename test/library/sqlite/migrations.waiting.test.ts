@@ -229,9 +229,12 @@ describe('migrations', { timeout: 180_000 }, () => {
     await expect(updated.propose(TRANSFER, SOON)).rejects.toMatchObject({ outcome: 'not-applied' });
     await using session = cluster.node(2).session();
     expect(await session.propose(TRANSFER)).toBe(98);
-    // Whether it then stops or fetches a copy depends on the others' statuses: deploys.long.test.ts.
-    const stall = /^1 .*has stalled.*needs a migration after number 1.*schemaVersion/;
-    await until('node 1 stalls', () => cluster.log.some(line => stall.test(line)));
+    // It fetches a copy instead of stopping if a busy machine delays the follower's statuses.
+    const hasCopy = () => cluster.log.includes('1 this node serves calls again');
+    await until('node 1 ends its stall', () => updated.report().state !== 'running' || hasCopy());
+    const reason = /needs a migration after number 1.*schemaVersion/;
+    expect(cluster.log.find(line => /^1 .*has stalled/.test(line))).toMatch(reason);
+    if (!hasCopy()) await expect(updated.closed).rejects.toThrow(reason);
     cluster.machine = () => careless(true);
     expect(await (await cluster.restart(1)).read(balances)).toEqual({ a: 98, b: 102 });
   });

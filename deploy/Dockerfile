@@ -1,5 +1,5 @@
 # The server and its command line. In the root of a clone:
-#   docker build -f deploy/Dockerfile -t kontiki:0.13.0 .
+#   docker build -f deploy/Dockerfile -t kontiki:0.14.0 .
 # Every RUN step is in the first stage, on the builder's platform, so `--platform linux/arm64` needs no emulation.
 FROM --platform=$BUILDPLATFORM node:26-slim AS build
 WORKDIR /source

@@ -1,4 +1,4 @@
-# Publishes a tag such as v0.13.0. All addresses are derived from the repository; CONTRIBUTING.md lists what to set up.
+# Publishes a tag such as v0.14.0. All addresses are derived from the repository; CONTRIBUTING.md lists what to set up.
 name: Release
 
 on:

@@ -5,7 +5,7 @@ name: kontiki
 
 # No image is published, so the service `secret` builds it if it is missing.
 x-container: &container
-  image: kontiki:0.13.0
+  image: kontiki:0.14.0
   pull_policy: never
   read_only: true
   cap_drop: [ALL]

@@ -29,7 +29,7 @@ spec:
       containers:
         - name: sim
           # The image that you have built from deploy/Dockerfile.
-          image: kontiki:0.13.0
+          image: kontiki:0.14.0
           env:
             - { name: FIRST_SEED, value: "1" }
             - { name: SEEDS_PER_POD, value: "1000" }

@@ -1,5 +1,5 @@
 # In a copy of this folder, with the tarball that `npm pack` makes in a clone of Kontiki:
-#   npm install --prefix . fastify ./kontiki-0.13.0.tgz
+#   npm install --prefix . fastify ./kontiki-0.14.0.tgz
 #   docker build -t orders:1 .
 FROM node:26-slim
 WORKDIR /app

@@ -24,6 +24,7 @@ export const RELEASED = [
   '346d8cb',
   '81c0256',
   '0fc000e',
+  '68ec00e',
 ] as const;
 export type Released = (typeof RELEASED)[number];
 /** The release from which a rolling upgrade starts. */

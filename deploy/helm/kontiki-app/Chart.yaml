@@ -2,7 +2,7 @@ apiVersion: v2
 name: kontiki-app
 description: An application whose replicas are the nodes of its own database
 type: application
-version: 0.13.0
+version: 0.14.0
 kubeVersion: ">=1.30.0-0"
 keywords: [sqlite, raft, node]
 annotations:

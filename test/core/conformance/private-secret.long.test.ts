@@ -8,7 +8,10 @@ import { tcpTransport } from '../../../src/core/replica/system-transport.ts';
 import { parseAddress } from '../../../src/core/transport/address.ts';
 import type { Connections } from '../../../src/core/transport/tcp/connections.ts';
 import { plainSockets } from '../../../src/core/transport/tcp/sockets.ts';
-import { PROOF_REQUEST } from '../../../src/core/transport/tcp/system-private-proof.ts';
+import {
+  isProofRequest,
+  PROOF_REQUEST,
+} from '../../../src/core/transport/tcp/system-private-proof.ts';
 import {
   type PrivateHost,
   privateSockets,
@@ -17,14 +20,15 @@ import type { Owner } from '../../../src/core/transport/tcp/system-socket-owner.
 import type { Answer } from '../../../src/core/transport/transport.ts';
 import { decodeHello, encodeHello } from '../../../src/core/wire/handshake.ts';
 import type { Introduction } from '../../../src/core/wire/introduction.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { Relay } from '../../support/process-relay.ts';
 
 const SECRET = randomBytes(32);
-const NEW = { cluster: 0, formats: 12 };
+const NEW = { cluster: 0, formats: FORMATS_MIN };
 
 const helloOf = (versionMax: number) =>
-  encodeHello({ ...decodeHello(PROOF_REQUEST), expected: 0, versionMax });
+  encodeHello({ ...decodeHello(PROOF_REQUEST), expected: 0, versionMin: 1, versionMax });
 
 function layer(given: Partial<PrivateHost> = {}, own: Partial<Introduction> = NEW): Connections {
   return privateSockets({
@@ -35,7 +39,7 @@ function layer(given: Partial<PrivateHost> = {}, own: Partial<Introduction> = NE
 }
 
 /** Answers each hello with its own, as a node does. */
-async function listen(sockets: Connections, version = 13, port = 0): Promise<string> {
+async function listen(sockets: Connections, version = WIRE_VERSION, port = 0): Promise<string> {
   const server = sockets.createServer(socket =>
     socket.on('error', () => {}).on('data', () => socket.write(helloOf(version))),
   );
@@ -44,7 +48,7 @@ async function listen(sockets: Connections, version = 13, port = 0): Promise<str
   return `127.0.0.1:${(server.address() as { port: number }).port}`;
 }
 
-function ask(sockets: Connections, address: string, version = 13): Promise<string> {
+function ask(sockets: Connections, address: string, version = WIRE_VERSION): Promise<string> {
   const target = { ...parseAddress(address), peer: 0, purpose: 'question' } as const;
   const socket = sockets.dial(target, () => socket.write(helloOf(version)));
   return new Promise<string>(resolve => {
@@ -66,7 +70,7 @@ test('a proof passes through the proxy at the address of a node, and through no 
   const [port] = await freePorts(1);
   const [proxy, other] = [await Relay.to(`127.0.0.1:${port}`), await Relay.to(`127.0.0.1:${port}`)];
   for (const relay of [proxy, other]) onTestFinished(() => relay.close());
-  await listen(layer({ address: proxy.endpoint }), 13, port);
+  await listen(layer({ address: proxy.endpoint }), WIRE_VERSION, port);
   expect(await ask(layer(), proxy.endpoint)).toBe('answered');
   expect(await ask(layer(), other.endpoint)).toMatch('an address that it does not know');
 });
@@ -79,37 +83,46 @@ test('a server that restarts without its address goes by the one in its data', a
   }
 });
 
-test.for<[Owner, number, Partial<Introduction>, boolean]>([
-  ['same', 12, NEW, true],
-  ['same', 13, NEW, false],
-  ['other', 12, { ...NEW, holdsUpgrade: true }, false],
-  ['other', 12, { cluster: 1, formats: 12 }, false],
-  ['unknown', 12, NEW, false],
-  ['unknown', 12, { ...NEW, holdsUpgrade: true }, true],
-  ['unknown', 12, { cluster: 1, formats: 12 }, true],
-  ['unknown', 12, { cluster: 1, formats: 13, holdsUpgrade: true }, false],
-])(
-  'a peer without a proof: user %s, format %i, at %j: %s',
-  async ([owner, version, own, passes]) => {
-    const sockets = layer({ ownerOf: async () => owner }, own);
-    const dialed = await ask(sockets, await listen(plainSockets, version));
-    expect(dialed).toMatch(passes ? 'answered' : '#the-private-secret');
-    const accepted = await ask(plainSockets, await listen(sockets), version);
-    expect(accepted).toBe(passes ? 'answered' : 'closed');
+test.for<Owner>(['same', 'other', 'unknown'])(
+  'a node refuses a peer without a proof, whose user is %s',
+  async owner => {
+    const sockets = layer({ ownerOf: async () => owner });
+    expect(await ask(sockets, await listen(plainSockets))).toMatch('#the-private-secret');
+    expect(await ask(plainSockets, await listen(sockets))).toBe('closed');
   },
 );
 
-test.runIf(process.platform === 'linux')('Linux vouches for a process of this user', async () => {
-  expect(await ask(layer(), await listen(plainSockets, 12))).toBe('answered');
-  expect(await ask(plainSockets, await listen(layer()), 12)).toBe('answered');
+test('a node refuses a peer of an older release, and names the step', async () => {
+  const log: string[] = [];
+  const sockets = layer({ warn: text => log.push(text) });
+  const step = 'Upgrade all nodes to 0.13 first';
+  expect(await ask(sockets, await listen(plainSockets, FORMATS_MIN - 1))).toMatch(step);
+  expect(await ask(plainSockets, await listen(sockets), FORMATS_MIN - 1)).toBe('closed');
+  expect(log).toEqual([expect.stringMatching(step)]);
 });
+
+test.for<Owner>(['other', 'unknown'])(
+  'a tool does not dial a node whose user is %s',
+  async owner => {
+    const tool = layer({ introduction: () => null, ownerOf: async () => owner });
+    expect(await ask(tool, await listen(plainSockets))).toMatch('#the-private-secret');
+  },
+);
+
+test.runIf(process.platform === 'linux')(
+  'Linux vouches to a tool for a node of this user',
+  async () => {
+    const tool = layer({ introduction: () => null });
+    expect(await ask(tool, await listen(plainSockets))).toBe('answered');
+  },
+);
 
 test.runIf(process.geteuid?.() === 0 && process.platform === 'linux')(
   "Linux does not vouch for another user's process",
   async () => {
     const log: string[] = [];
     const { port } = parseAddress(await listen(layer({ warn: text => log.push(text) })));
-    const hello = Buffer.from(helloOf(12)).toString('hex');
+    const hello = Buffer.from(helloOf(WIRE_VERSION)).toString('hex');
     const program = `net.connect(${port}, '127.0.0.1').on('data', () => process.exit(1)).write('${hello}', 'hex')`;
     await promisify(execFile)(process.execPath, ['-e', program], { uid: 65_534, cwd: '/' });
     expect(log).toEqual([expect.stringMatching('runs as another user')]);
@@ -130,8 +143,10 @@ test('tcpTransport() demands the proof by default', async () => {
   expect((await probe({ allowInsecurePeers: true })).problem).toMatch('Does it want a secret');
 });
 
-test('the request for a proof keeps its bytes', () => {
-  expect(Buffer.from(PROOF_REQUEST).toString('hex')).toMatchInlineSnapshot(
-    `"4b4e544b0c0d020000000000000000000000000000000000ffffffffffff1f00000000002074f7bb"`,
+test('the request for a proof is the same in both releases, apart from its versions', () => {
+  const ofLastRelease = Buffer.from(
+    '4b4e544b0c0d020000000000000000000000000000000000ffffffffffff1f00000000002074f7bb',
+    'hex',
   );
+  expect(isProofRequest(ofLastRelease)).toBe(true);
 });

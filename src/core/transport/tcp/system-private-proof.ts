@@ -2,7 +2,7 @@
 // neither read nor change such a connection, so it needs no encryption. They can listen at a free port and pass a
 // connection on, so each proof names the endpoint that was dialed.
 //
-//   dialer     a probe's hello that expects PROOF_REQUEST, which 0.12 answers as any probe
+//   dialer     a probe's hello that expects PROOF_REQUEST, which a node without the private secret answers as any probe
 //   acceptor   CHALLENGE, its nonce
 //   dialer     its nonce, a proof for each of its secrets, zeros up to PRIVATE_SECRETS_MAX proofs
 //   acceptor   a proof for the secret that both have, or zeros
@@ -12,22 +12,24 @@ import type { Socket } from 'node:net';
 import { NO_NODE } from '../../raft/types.ts';
 import { isProof, PRIVATE_SECRETS_MAX, PROOF_BYTES, proofOf } from '../../tls/private-secret.ts';
 import { encodeHello, HELLO_BYTES } from '../../wire/handshake.ts';
-import { FORMATS_MIN } from '../../wire/message.ts';
-
-/** Peers prove the private secret from the release of this format on. */
-export const PRIVATE_SECRET_FORMAT = 13;
+import { FORMATS_MIN, WIRE_VERSION } from '../../wire/message.ts';
 
 const CHALLENGE = Buffer.from('KTKPROOF');
 const NONCE_BYTES = HELLO_BYTES - CHALLENGE.length;
 const PROOFS_BYTES = PRIVATE_SECRETS_MAX * PROOF_BYTES;
 
 export const PROOF_REQUEST = encodeHello({
-  ...{ versionMin: FORMATS_MIN, versionMax: PRIVATE_SECRET_FORMAT },
-  ...{ clusterId: 0, nodeId: NO_NODE, expected: Number.MAX_SAFE_INTEGER },
-  ...{ purpose: 'question', refusal: null, introduction: null },
+  versionMin: FORMATS_MIN,
+  versionMax: WIRE_VERSION,
+  clusterId: 0,
+  nodeId: NO_NODE,
+  expected: Number.MAX_SAFE_INTEGER,
+  purpose: 'question',
+  refusal: null,
+  introduction: null,
 });
 
-/** Compares only the purpose and the expected node, because later releases name other versions. */
+/** Compares only the purpose and the expected node, because other releases name other versions. */
 export function isProofRequest(head: Buffer): boolean {
   return head.subarray(6, 32).equals(PROOF_REQUEST.subarray(6, 32));
 }

@@ -1,6 +1,6 @@
-// Peer connections on loopback without a secret of the user's, which only processes of the same user can make. A
-// connection without the proof is for a node of 0.12 alone. No claim of a peer allows it: the system must vouch for the peer's
-// user, or the node's own data or settings must say that such nodes may run.
+// Peer connections on loopback without a secret of the user's, which only processes of the same user can make. A node
+// makes and accepts none without the proof. A client or tool may dial a cluster that allows insecure peers, if the system
+// says that the same user runs it.
 
 import { EventEmitter } from 'node:events';
 import net from 'node:net';
@@ -9,8 +9,10 @@ import { TlsRefusal } from '../../tls/problems.ts';
 import { WireError } from '../../wire/bytes.ts';
 import { HELLO_BYTES, helloBytes, newestVersionIn } from '../../wire/handshake.ts';
 import type { Introduction } from '../../wire/introduction.ts';
+import { FORMATS_MIN } from '../../wire/message.ts';
 import { isClientAddress, isLoopback, parseAddress } from '../address.ts';
 import type { Connections, DialTarget, Socket } from './connections.ts';
+import { TOO_OLD } from './handshake.ts';
 import { TCP_LIMITS } from './host.ts';
 import { KEEP_ALIVE_MS, plainSockets } from './sockets.ts';
 import {
@@ -18,7 +20,6 @@ import {
   challenge,
   isChallenge,
   isProofRequest,
-  PRIVATE_SECRET_FORMAT,
   PROOF_REQUEST,
   peek,
 } from './system-private-proof.ts';
@@ -41,7 +42,7 @@ const UNPROVEN: Readonly<Record<Owner, string>> = {
   same: `it does not use the private secret. Do only some nodes allow insecure peers, or listen beyond loopback? Give all the same settings: ${GUIDE}`,
   other: `it shows no secret, and runs as another user. If it belongs to this cluster, stop all nodes and give them the same secret: ${GUIDE}`,
   gone: 'the peer closed the connection',
-  unknown: `it shows no secret, and this system does not say whose process it is. Beside nodes of 0.12, start this node with finishUpgrade: false: ${GUIDE}`,
+  unknown: `it shows no secret, and this system does not say whose process it is. If it belongs to this cluster, give all nodes the same settings: ${GUIDE}`,
 };
 
 export function privateSockets(host: PrivateHost): Connections {
@@ -73,33 +74,20 @@ function dial(host: PrivateHost, target: DialTarget, ready: () => void): Socket 
       throw new TlsRefusal(OTHER_SECRET);
     }
     if (!isHello(head)) throw new TlsRefusal('it is not a Kontiki peer (wrong magic number)');
+    if (isTooOld(head)) throw new TlsRefusal(`it ${TOO_OLD}`);
     if (socket.destroyed) return;
     connect(async plain => {
-      const problem = await plainProblem(host, plain, head, 'dialed');
-      if (problem !== null) throw new TlsRefusal(problem);
+      const owner = await (host.ownerOf ?? ownerOf)(plain, 'dialed');
+      const isClientOrTool = host.introduction() === null || isClientAddress(host.address);
+      if (owner !== 'same' || !isClientOrTool) throw new TlsRefusal(UNPROVEN[owner]);
       open();
     });
   });
   return outer;
 }
 
-/** The reason to refuse a peer whose hello has come without a proof, or null. */
-async function plainProblem(
-  host: PrivateHost,
-  socket: net.Socket,
-  head: Buffer,
-  side: 'dialed' | 'accepted',
-): Promise<string | null> {
-  const owner = await (host.ownerOf ?? ownerOf)(socket, side);
-  const own = host.introduction();
-  const isOld = newestVersionIn(head) < PRIVATE_SECRET_FORMAT;
-  // Clients and tools follow the cluster's choice of insecure peers.
-  const isVisitor = side === 'dialed' && (own === null || isClientAddress(host.address));
-  // From that format on the handshake refuses an old release, and tells it why.
-  if (owner === 'same' && (isOld || isVisitor)) return null;
-  const mayHaveOldPeers =
-    own !== null && own.formats < PRIVATE_SECRET_FORMAT && (own.cluster !== 0 || own.holdsUpgrade);
-  return owner === 'unknown' && isOld && mayHaveOldPeers ? null : UNPROVEN[owner];
+function isTooOld(head: Buffer): boolean {
+  return newestVersionIn(head) < FORMATS_MIN;
 }
 
 function isHello(head: Buffer): boolean {
@@ -112,7 +100,7 @@ function isHello(head: Buffer): boolean {
   }
 }
 
-/** The socket of a link, which hides the proof, and the second connection that a node of 0.12 needs. */
+/** The socket of a link, which hides the proof, and the second connection to a node that asks for none. */
 class DialedSocket extends EventEmitter implements Socket {
   #inner: net.Socket | undefined;
   bytesRead = 0;
@@ -193,7 +181,8 @@ class PrivateServer extends net.Server {
     const head = await peek(socket, HELLO_BYTES);
     // The link closes such a connection, and logs what has arrived.
     if (!isHello(head)) return null;
-    if (!isProofRequest(head)) return plainProblem(host, socket, head, 'accepted');
+    if (isTooOld(head)) return `it ${TOO_OLD}`;
+    if (!isProofRequest(head)) return UNPROVEN[await (host.ownerOf ?? ownerOf)(socket, 'accepted')];
     const secrets = (host.secrets ?? keepPrivateSecrets)();
     const isProven = await challenge(socket, secrets, endpointsOf(socket, addressOf(host)));
     return isProven ? null : OTHER_SECRET;

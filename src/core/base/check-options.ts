@@ -71,28 +71,6 @@ export function checkNames(options: unknown, known: readonly string[]): void {
   }
 }
 
-/** The unknown options that this process has warned of. */
-const warned = new Set<string>();
-const WARNINGS_MAX = 100;
-
-/** For calls that accepted any options in a release, and so must not reject them. Warns once of each. */
-export function warnOfUnknown(
-  options: object,
-  known: readonly string[],
-  call: string,
-  warn: (text: string) => void,
-): void {
-  if (typeof options !== 'object') return;
-  for (const name in options) {
-    if (known.includes(name) || warned.has(`${call} ${name}`) || warned.size === WARNINGS_MAX)
-      continue;
-    warned.add(`${call} ${name}`);
-    warn(
-      `ignoring the unknown option ${name} of ${call}. The valid options are ${known.join(', ')}.`,
-    );
-  }
-}
-
 /** Whether one name is a prefix or the plural of the other, or they differ by one added, missing or wrong letter. */
 function isNear(a: string, b: string): boolean {
   if (Math.min(a.length, b.length) < 3) return false;

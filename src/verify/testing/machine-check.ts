@@ -1,6 +1,6 @@
 // Tests a user's state machine under all the faults that the simulator can inject.
 
-import { warnOfUnknown } from '../../core/base/check-options.ts';
+import { checkNames } from '../../core/base/check-options.ts';
 import {
   isDurable,
   notInMemoryError,
@@ -29,8 +29,7 @@ export async function checkMachine<M extends AnyStateMachine>(
   machine: OwnMachine<M>,
   options: CheckOptions = {},
 ): Promise<void> {
-  const warn = (text: string) => process.emitWarning(text, 'KontikiWarning');
-  warnOfUnknown(options, ['seeds', 'plan'], 'checkMachine()', warn);
+  checkNames(options, ['seeds', 'plan']);
   const { seeds = 50, plan = {} } = options;
   if (isDurable(machine.create())) throw notInMemoryError();
   const file = callingFile();

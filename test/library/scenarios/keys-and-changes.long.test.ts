@@ -226,16 +226,11 @@ describe('changes({ after })', () => {
   });
 });
 
-test('changes() refuses an unknown option, and read() and session() warn once', async () => {
+test('calls refuse an unknown option', async () => {
   const cluster = await new Cluster().up(...ALL);
   const node = await cluster.leader();
-  for (let i = 0; i < 2; i++) {
-    expect(() => node.changes({ from: 1 } as never)).toThrow('no option from');
-    node.session({ timeout: 1 } as never);
-    await cluster.run(node.read(() => 0, { stale: true } as never));
-  }
-  expect(cluster.log.flatMap(line => /unknown option (\w+ of \S+)/.exec(line)?.[1] ?? [])).toEqual([
-    'timeout of session().',
-    'stale of read().',
-  ]);
+  expect(() => node.changes({ from: 1 } as never)).toThrow('no option from');
+  expect(() => node.session({ timeout: 1 } as never)).toThrow('Did you mean timeoutMs?');
+  await expect(node.read(() => 0, { stale: true } as never)).rejects.toThrow('no option stale');
+  await expect(node.members.remove(2, { forse: true } as never)).rejects.toThrow('mean force?');
 });

@@ -166,10 +166,11 @@ export class Members {
    * Resolves once the removal is committed. The removed node is notified, and stops. Rejects with MEMBERSHIP_INVALID if
    * this node can't reach a majority of the voters that would stay.
    */
-  async remove(id: NodeId, options?: RemoveOptions): Promise<void> {
+  async remove(id: NodeId, options: RemoveOptions = {}): Promise<void> {
     checkId('id', id);
+    checkNames(options, ['force']);
     const { clock } = this.#host;
-    const refusal = () => (options?.force === true ? null : this.#removalRefusal(id));
+    const refusal = () => (options.force === true ? null : this.#removalRefusal(id));
     for (const until = clock.now() + LINKS_WAIT_MS; refusal() !== null && clock.now() < until;)
       await pause(clock, RETRY_MS);
     await this.edit(() => {

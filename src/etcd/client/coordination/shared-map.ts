@@ -10,7 +10,6 @@ import type {
 import type { KeyValue } from '../../api/common.ts';
 import type { KeyValueCalls } from '../key-value-calls.ts';
 import { op, prefixRange, when } from '../operations.ts';
-import { warn } from '../options.ts';
 import type { CallSettings } from '../rpc/caller.ts';
 import { isCompacted } from '../watch/watch.ts';
 import { keySegment } from './key-segment.ts';
@@ -28,7 +27,6 @@ const decoder = new TextDecoder();
 export class PrefixMapStore implements MapStore<Uint8Array> {
   readonly clock = systemClock;
   readonly invalid = invalid;
-  readonly warn = warn;
   readonly encode = jsonCodec.encode;
   readonly #host: KeyValueCalls;
   readonly #prefix: string;

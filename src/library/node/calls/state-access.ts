@@ -21,7 +21,6 @@ interface AccessParts<M extends AnyStateMachine> {
     read<T>(read: (options: CallOptions) => Promise<T>, options: CallOptions): Promise<T>;
   } | null;
   readonly propose: Propose;
-  readonly logError: (text: string) => void;
   hasEnded(): boolean;
 }
 
@@ -70,16 +69,13 @@ export class StateAccess<M extends AnyStateMachine> {
   }
 
   map<T>(name: string): SharedMap<T> {
-    const { clock, machine, replica, propose: write, logError, hasEnded } = this.#parts;
+    const { clock, machine, replica, propose: write, hasEnded } = this.#parts;
     const propose: Propose = (command, options) =>
       withWaitReason(replica.membership, write(command, options));
     const host = { table: machine.maps, propose, clock };
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
     const isFetching = () => !hasEnded() && this.fetchState();
-    const store = logMap(
-      { ...host, encode: encodeMapValue, read, isFetching, warn: logError },
-      name,
-    );
+    const store = logMap({ ...host, encode: encodeMapValue, read, isFetching }, name);
 
     return new SharedMap<T>(
       replica.kind === 'client'

@@ -112,7 +112,11 @@ export function assembleCore<M extends AnyStateMachine>(inputs: NodeInputs<M>): 
   });
   const propose = proposerFor(commands, sink => meter.timed(sink));
   const access = new StateAccess({
-    ...{ clock, propose, machine, replica, migrator, logError: basics.failed },
+    clock,
+    propose,
+    machine,
+    replica,
+    migrator,
     hasEnded: () => state.hasEnded,
   });
   const readTables = <R>(query: () => R, options: CallOptions = {}) =>

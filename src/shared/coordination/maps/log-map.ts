@@ -9,7 +9,7 @@ import { MapChangeTracker } from './map-change-tracker.ts';
 import type { MapCommand, MapTable } from './map-table.ts';
 import type { MapStore, Stored, StoredEntry } from './shared-map.ts';
 
-interface LogMapParts extends Required<Pick<MapStore<string>, 'clock' | 'encode' | 'warn'>> {
+interface LogMapParts extends Pick<MapStore<string>, 'clock' | 'encode'> {
   readonly table: MapTable;
   readonly propose: Propose;
   read<R>(query: () => R, options: CallOptions): Promise<R>;
@@ -21,14 +21,13 @@ const RETRY_MS = 50;
 const encoder = new TextEncoder();
 
 export function logMap(parts: LogMapParts, map: string): MapStore<string> {
-  const { table, propose, read, clock, encode, warn } = parts;
+  const { table, propose, read, clock, encode } = parts;
   const write = (order: MapCommand, options: CallOptions) =>
     propose<boolean>({ kind: 'map', order }, options);
   return {
     clock,
     encode,
     invalid,
-    warn,
     get: (key, options) => read(() => storedOf(table.get(map, key)), options),
     entries: options => read(() => entriesOf(table.keys(map), table.texts(map)), options),
     write: (key, text, options) => write(commandOf(map, key, text), options),

@@ -1,6 +1,6 @@
 // A shared map and a slow watcher against a Map, through writes and snapshots.
 
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { Dice } from '../../../../test/support/dice.ts';
 import { stormClock } from '../../../../test/support/storm-seeds.ts';
 import type { CoordinationCommand } from '../host.ts';
@@ -9,12 +9,12 @@ import { type MapCommand, MapTable } from './map-table.ts';
 import { SharedMap } from './shared-map.ts';
 
 function open() {
-  const [table, clock, warn] = [new MapTable(), stormClock(), vi.fn()];
+  const table = new MapTable();
+  const clock = stormClock();
   const store = logMap(
     {
       table,
       clock,
-      warn,
       encode: value => JSON.stringify(value),
       propose: async <T>({ order }: CoordinationCommand) => table.apply(order as MapCommand) as T,
       read: async query => query(),
@@ -22,7 +22,7 @@ function open() {
     },
     'm',
   );
-  return { table, clock, warn, store, map: new SharedMap<number>(store, 'm') };
+  return { table, clock, store, map: new SharedMap<number>(store, 'm') };
 }
 
 test.each([1, 2, 3])('reads and a slow watcher follow the writes, seed %i', async seed => {
@@ -71,11 +71,8 @@ test('a watch ends with the error of its node', async () => {
   await expect(next).rejects.toThrow('the disk has failed');
 });
 
-/** A process warns of each name only once. */
-let unknownOptions = 0;
-
-test('each call refuses a key that is no string, and a write an unknown option', async () => {
-  const { map, store, warn } = open();
+test('each call refuses a key that is no string, and an unknown option', async () => {
+  const { map, store } = open();
   for (const name of ['', 5]) expect(() => new SharedMap(store, name as string)).toThrow('a name');
   const calls = [
     (key: string, options: object) => map.get(key, options),
@@ -83,11 +80,10 @@ test('each call refuses a key that is no string, and a write an unknown option',
     (key: string, options: object) => map.delete(key, options),
     (key: string, options: object) => map.compareAndSet(key, 1, 2, options),
   ];
-  for (const [i, call] of calls.entries()) {
+  for (const call of calls) {
     await expect(call(5 as never, {})).rejects.toThrow('a map key must be a string');
-    const option = `unknown${unknownOptions++}`;
-    const answer = call('', { timeoutMs: 1, [option]: 1 });
-    if (i > 0) await expect(answer).rejects.toThrow(`no option ${option}`);
-    else expect(warn.mock.calls).toEqual([[expect.stringContaining(option)]]);
+    await expect(call('', { timeoutMs: 1, ttlMs: 1 })).rejects.toThrow('no option ttlMs');
   }
+  await expect(map.entries({ prefix: 'a' } as object)).rejects.toThrow('no option prefix');
+  await expect(map.watch({ timeoutMs: 1 } as object).next()).rejects.toThrow('no option timeoutMs');
 });

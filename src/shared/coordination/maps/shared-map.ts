@@ -3,7 +3,6 @@
 
 import type { Signal } from '../../../core/base/abort.ts';
 import type { CallOptions } from '../../../core/base/call.ts';
-import { warnOfUnknown } from '../../../core/base/check-options.ts';
 import type { Clock } from '../../../core/base/clock.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import { mapPaced, Pace } from '../../../core/base/pace.ts';
@@ -23,7 +22,6 @@ export interface MapStore<Encoded = unknown> {
   readonly clock: Clock;
   /** The error for a wrong argument. */
   invalid(text: string): Error;
-  warn?(text: string): void;
   /** Throws for a value that can't be stored. */
   encode(value: unknown): Encoded;
   get(key: string, options: CallOptions): Promise<Stored>;
@@ -65,12 +63,12 @@ export class SharedMap<T> {
     await this.#store.write(
       this.#checkedKey(key),
       this.#encoded(value),
-      this.#writeOptions(options),
+      this.#checkedOptions(options),
     );
   }
 
   async delete(key: string, options: CallOptions = {}): Promise<void> {
-    await this.#store.write(this.#checkedKey(key), undefined, this.#writeOptions(options));
+    await this.#store.write(this.#checkedKey(key), undefined, this.#checkedOptions(options));
   }
 
   /**
@@ -85,7 +83,7 @@ export class SharedMap<T> {
   ): Promise<boolean> {
     const from = this.#encoded(expected);
     const to = this.#encoded(value);
-    return this.#store.writeIf(this.#checkedKey(key), from, to, this.#writeOptions(options));
+    return this.#store.writeIf(this.#checkedKey(key), from, to, this.#checkedOptions(options));
   }
 
   /**
@@ -107,20 +105,15 @@ export class SharedMap<T> {
     return new Pace(this.#store.clock, ENTRIES_PER_TURN);
   }
 
+  /** With an ignored `ttlMs` or `lock`, a key would never expire, or a write would not be fenced. */
   #checkedOptions(options: CallOptions, names: readonly string[] = OPTIONS): CallOptions {
-    warnOfUnknown(options, names, 'a map call', text => this.#store.warn?.(text));
-    return options;
-  }
-
-  /** With an ignored `ttlMs` or `lock`, the key would never expire, or the write would not be fenced. */
-  #writeOptions(options: CallOptions): CallOptions {
     const [unknown] =
       Object.entries(options ?? {}).find(
-        ([name, value]) => value !== undefined && !OPTIONS.includes(name),
+        ([name, value]) => value !== undefined && !names.includes(name),
       ) ?? [];
     if (unknown === undefined) return options;
     throw this.#store.invalid(
-      `a write to a map has no option ${unknown}. The valid options are ${OPTIONS.join(', ')}.`,
+      `this call of a map has no option ${unknown}. The valid options are ${names.join(', ')}.`,
     );
   }
 

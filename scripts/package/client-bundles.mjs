@@ -33,17 +33,11 @@ export function emitTypes(sources, outDir) {
     throw new Error('no types were written');
 }
 
-/** Before TypeScript 5.7 bytes have no type argument. */
-const plainBytes = {
-  name: 'plain-bytes',
-  renderChunk: text => text.replace(/\b(Buffer|Uint8Array)<ArrayBuffer(Like)?>/g, '$1'),
-};
-
 export async function bundleTypes(input, output) {
   const types = await rollup({
     input,
     external: /^node:/,
-    plugins: [dts(), plainBytes],
+    plugins: [dts()],
     logLevel: 'silent',
   });
   const banner = '/// <reference types="node" />\n/// <reference lib="esnext.disposable" />';

@@ -91,8 +91,6 @@ const { metafile } = await build({
   format: 'esm',
   platform: 'node',
   target: 'node26',
-  // Node 20 and 22 must parse the library, or it could not tell their users to upgrade.
-  supported: { using: false },
   ...bundling,
   logLevel: 'error',
 });
@@ -109,7 +107,8 @@ const commonJs = [
   'testing/index',
   'stores/s3',
   'app/index',
-  ...['index', 'drizzle', 'kysely'].map(name => `sqlite/${name}`),
+  'sqlite/index',
+  'sqlite/kysely',
   ...['fastify', 'nest', 'console'].map(name => `frameworks/${name}`),
 ];
 await buildCommonJsLibrary(dist, commonJs, bundling);

@@ -13,7 +13,7 @@ import { ensureBuilt, ensureInstalled, root } from '../../scripts/lib.mjs';
 import { fetchNode } from '../support/fetch-tools.mjs';
 
 const RELEASES = ['26.1.0', '26'];
-const TOO_OLD = ['20', '24'];
+const TOO_OLD = ['24'];
 const SEEDS = { core: 24, kv: 8, node: 8, production: 6 };
 const TUNING_TEST = ['run', '--root', root, 'src/cli/serve/gc-tuning.test.ts'];
 const BASE_PORT = 24790;

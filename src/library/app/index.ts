@@ -4,7 +4,6 @@
  * @module kontiki/app
  */
 
-export { replicateSqliteFile } from './replicate-sqlite-file.ts';
 export { runMigrations } from './run-migrations.ts';
 export { clusterErrors } from './serve/cluster-errors.ts';
 export { type ServeOptions, serveRequests } from './serve/serve-requests.ts';

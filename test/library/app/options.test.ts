@@ -1,20 +1,9 @@
 // The calls of kontiki/app that need no process of their own.
 
-import { existsSync } from 'node:fs';
 import { describe, expect, test, vi } from 'vitest';
 import { invalid } from '../../../src/core/base/check-options.ts';
 import { KontikiError } from '../../../src/core/base/errors.ts';
-import {
-  clusterErrors,
-  replicateSqliteFile,
-  serveRequests,
-} from '../../../src/library/app/index.ts';
-
-test('replicateSqliteFile() names the page with the steps to kontiki run', () => {
-  const page = 'docs/operate/from-preload.md';
-  expect(() => replicateSqliteFile({ name: 'blog', file: 'app.db' })).toThrow(page);
-  expect(existsSync(page)).toBe(true);
-});
+import { clusterErrors, serveRequests } from '../../../src/library/app/index.ts';
 
 test.each([
   ['adminPort', 'x'],

@@ -275,9 +275,3 @@ describe('the dialect', { timeout: 180_000 }, () => {
     ]);
   });
 });
-
-test('an import of kontiki/drizzle names the driver that replaces it', async () => {
-  await expect(import('../../../src/library/sqlite/drizzle.ts')).rejects.toThrow(
-    'drizzle({ client: libsqlClient(node) })',
-  );
-});

@@ -9,7 +9,7 @@ import { bin, packageJson, root, run } from '../../../scripts/lib.mjs';
 import { startServer } from '../../etcd/client/servers.ts';
 import { newestEtcd } from '../../support/newest-etcd.ts';
 
-const TOOLS = ['jest@29', 'typescript@5.2', '@types/node@20.12', 'webpack@5', 'webpack-cli@5'];
+const TOOLS = ['jest@29', 'typescript@5.7', '@types/node@26', 'webpack@5', 'webpack-cli@5'];
 const IMPORTS =
   "import { EtcdClient } from 'kontiki-client';\nimport { Etcd3 } from 'kontiki-client/etcd3';\n";
 const REQUIRES = IMPORTS.replace(/import (.*) from (.*);/g, 'const $1 = require($2);');
@@ -56,11 +56,9 @@ function commands(): string[][] {
     [bin('vitest'), 'run', '--globals', 'vite.test.mjs'],
     ['npx', 'webpack', '--target=node', '--mode=production', '--fail-on-warnings', './a.mjs'],
     ['node', 'dist/main.js'],
-    ['npx', 'tsc', ...strict, '--module', 'commonjs', '--moduleResolution', 'node'],
+    ['npx', 'tsc', ...strict, '--module', 'node16'],
     ['npx', 'tsc', ...strict, '--module', 'esnext', '--moduleResolution', 'bundler'],
     ['npx', 'tsc', ...strict, 'c.mts', '--module', 'node16'],
-    // A new TypeScript needs new types of Node.
-    ['npm', 'install', '--no-audit', '--loglevel=error', '@types/node@26'],
     [bin('tsc'), ...strict, 'c.mts', '--module', 'nodenext'],
   ];
 }

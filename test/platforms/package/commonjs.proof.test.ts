@@ -107,7 +107,7 @@ test.each([
   ['service.cts', '--module node16'],
   ['service.cts', '--module nodenext'],
   ['service.mts', '--module nodenext'],
-  ['service.ts', '--module commonjs --moduleResolution node10 --ignoreDeprecations 6.0'],
+  ['service.ts', '--module commonjs --moduleResolution bundler'],
 ])('%s compiles with declarations and %s', { timeout: TIMEOUT_MS }, async (file, module) => {
   writeFileSync(join(folder, file), SERVICE);
   const flags = `${module} --target es2022 --strict --declaration --skipLibCheck --outDir out --types node`;

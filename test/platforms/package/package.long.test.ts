@@ -77,13 +77,6 @@ test('the first state machine of the manual runs as plain JavaScript, prints wha
   expect(stdout).toBe(prints);
 });
 
-test.each([
-  ['drizzle.mjs', "import { drizzle, migrate } from 'kontiki/drizzle';"],
-  ['drizzle.cjs', "require('kontiki/drizzle');"],
-])('kontiki/drizzle names its replacement in %s', async (name, text) => {
-  await expect(run(process.execPath, [program(text, name)])).rejects.toThrow('libsqlClient(node)');
-});
-
 test('errors are shown under their own names', async () => {
   const text = `
     import { KontikiError } from 'kontiki';

@@ -8,7 +8,7 @@ import { PAGES, samplesOf } from '../docs/pages.ts';
 import { Sandbox } from './sandbox.ts';
 
 /** These programs no longer run, and the changelog has their upgrade step. */
-const WITH_UPGRADE_STEP = ['reference/preload-1/main.js'];
+const WITH_UPGRADE_STEP: readonly string[] = [];
 
 const sandbox = new Sandbox();
 afterAll(() => sandbox[Symbol.asyncDispose]());
@@ -35,7 +35,7 @@ for (const { name, text } of changed) sandbox.write(name, text);
 test.each(changed)(
   '$name of the last release runs',
   async ({ name, prints }) => {
-    // The README starts its programs with this variable.
+    // That README starts its programs with this variable.
     const env = name.startsWith('readme') ? { KONTIKI_ONE_MACHINE: 'true' } : {};
     expect(await sandbox.start(name, [], env).ended()).toEqual(prints ?? expect.any(String));
   },

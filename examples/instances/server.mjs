@@ -1,6 +1,6 @@
 // A web service with any number of replicas, of which one makes the invoices. The files beside it run it under
 // Kubernetes, Compose and PM2, and set the KONTIKI_* variables for that. To try it on one machine:
-//   KONTIKI_ONE_MACHINE=true KONTIKI_IN_MEMORY=true node server.mjs
+//   NODE_ENV=development node server.mjs
 
 import fastify from 'fastify';
 import { fastifyKontiki } from 'kontiki/fastify';

@@ -1,5 +1,5 @@
 // A NestJS application in any number of copies, of which one makes the invoices. In some terminals:
-//   KONTIKI_ONE_MACHINE=true npx tsx job.ts
+//   NODE_ENV=development npx tsx job.ts
 
 import 'reflect-metadata';
 import { Injectable, Module } from '@nestjs/common';

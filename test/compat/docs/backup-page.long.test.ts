@@ -7,6 +7,8 @@ import { samplesOf } from './pages.ts';
 const [program] = samplesOf('docs/operate/backup.md', 'js');
 const [ownStore] = samplesOf('docs/reference/backups.md', 'js');
 
+const IN_ANY_CONTAINER = { NODE_ENV: 'development', KONTIKI_ONE_MACHINE: 'true' };
+
 /** Answers the three statements of the sample. */
 const DATABASE = `
   const rows = [];
@@ -30,7 +32,7 @@ test.each([
   async (_, text) => {
     await using sandbox = new Sandbox();
     sandbox.write('main.js', text);
-    expect(await sandbox.start('main.js').ended()).toBe(program!.prints);
+    expect(await sandbox.start('main.js', [], IN_ANY_CONTAINER).ended()).toBe(program!.prints);
   },
   60_000,
 );

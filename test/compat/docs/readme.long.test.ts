@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { systemPlatform } from '../../../src/library/entry/join/platform.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import type { RunningProgram } from '../../support/running-program.ts';
@@ -15,6 +16,9 @@ import { commandsIn, type Sample, samplesOf, textOf } from './pages.ts';
 const INHERITED =
   /^(PATH|HOME|TMPDIR|NODE_EXTRA_CA_CERTS|(https?|no)_proxy|npm_config_(registry|cache))$/i;
 const README = textOf('README.md');
+const IN_CONTAINER = systemPlatform().isContainer
+  ? `${/^In a container, add `(.+?)`/m.exec(README)![1]} `
+  : '';
 
 class Newcomer {
   readonly #project = temporaryDirectory();
@@ -53,7 +57,8 @@ class Newcomer {
   /** Runs a program with the command in the paragraph before it. */
   async runProgram({ text }: Sample): Promise<void> {
     const paragraph = README.slice(0, README.indexOf(text)).split('\n\n').at(-2)!;
-    const [, line = '', file = ''] = /`([^`]*node (\w+\.mjs)[^`]*)`/.exec(paragraph)!;
+    const [, printed = '', file = ''] = /`([^`]*node (\w+\.mjs)[^`]*)`/.exec(paragraph)!;
+    const line = printed.startsWith('NODE_ENV=') ? `${IN_CONTAINER}${printed}` : printed;
     writeFileSync(join(this.#project, file), text);
     if (line.endsWith(' a')) return this.#runReplicas(line);
     expect((await this.#run(line)).split('\n')).toContain(

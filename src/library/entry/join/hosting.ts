@@ -57,12 +57,16 @@ function isCloudRun(variables: Variables): boolean {
   return Boolean(variables['K_SERVICE']) && !variables['KUBERNETES_SERVICE_HOST'];
 }
 
-/** Says what can't work in a serverless function. Null elsewhere. */
-export function serverlessText(variables: Variables): string | null {
+export function serverlessPlatform(variables: Variables): string | null {
   // `vercel env pull` writes VERCEL to the files of a laptop.
   if (variables['VERCEL_ENV'] === 'development') return null;
-  const platform = Object.entries(SERVERLESS).find(([variable]) => variables[variable])?.[1];
-  if (platform === undefined) return null;
+  return Object.entries(SERVERLESS).find(([variable]) => variables[variable])?.[1] ?? null;
+}
+
+/** Says what can't work in a serverless function. Null elsewhere. */
+export function serverlessText(variables: Variables): string | null {
+  const platform = serverlessPlatform(variables);
+  if (platform === null) return null;
   return `this process runs on ${platform}, whose serverless functions are frozen between requests. Jobs do not run on time there, locks expire while they are held, and no store changes that. Run joinCluster() in a process that keeps running`;
 }
 

@@ -12,13 +12,19 @@ import {
   parseAddress,
 } from '../../../core/transport/address.ts';
 import type { InstanceSource } from '../../instances/base/options.ts';
-import { LOCAL_SOURCES, localInstances } from '../../instances/open/system-local-instances.ts';
+import {
+  type Environment,
+  LOCAL_SOURCES,
+  PeerDirectory,
+} from '../../instances/open/system-local-instances.ts';
 
 export interface Peers {
   readonly instances: InstanceSource | readonly string[];
   /** `directory` and `loopback` stay on this machine. */
   readonly kind: 'directory' | 'loopback' | 'network';
   readonly description: string;
+  /** Rejects if the peers belong to another environment. */
+  checkEnvironment?(): Promise<void>;
 }
 
 export const PORT = 7000;
@@ -65,11 +71,15 @@ export function entriesOf(peers: string | readonly string[]): readonly string[] 
   return entries;
 }
 
-export function directoryPeers(directory: string): Peers {
-  const instances = localInstances(directory);
-  // The limit to one machine is declared, so createNode() must not refuse it.
-  LOCAL_SOURCES.delete(instances);
-  return { instances, kind: 'directory', description: `peers on this machine only (${directory})` };
+/** Not localInstances(), which createNode() would refuse although the limit to one machine is declared. */
+export function directoryPeers(path: string, environment?: Environment): Peers {
+  const directory = new PeerDirectory(path, environment);
+  return {
+    instances: directory.source,
+    kind: 'directory',
+    description: `peers on this machine only (${path})`,
+    checkEnvironment: () => directory.checkEnvironment(),
+  };
 }
 
 function listedPeers(entries: readonly string[]): Peers {

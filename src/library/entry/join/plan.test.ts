@@ -29,12 +29,43 @@ test.each([
   for (const more of [{}, unset]) expect(() => peersWith(more)).toThrow(`runs ${place},`);
   const directory = { KONTIKI_PEERS: '/shared' };
   expect(() => peersWith(directory)).toThrow('even on a shared volume');
-  expect(peersWith({ ...directory, KONTIKI_ONE_MACHINE: '1' })).toMatchObject({
+  expect(peersWith({ ...directory, KONTIKI_ONE_MACHINE: 'force' })).toMatchObject({
     kind: 'directory',
   });
   expect(peersWith({ KONTIKI_STORE: '/store' })).toBe('store');
-  expect(peersWith({ KONTIKI_ONE_MACHINE: 'True\r' })).toBe('machine');
+  expect(peersWith({ KONTIKI_ONE_MACHINE: 'Force\r' })).toBe('machine');
   expect(peersWith({ KONTIKI_PEERS: 'app', KONTIKI_SECRET })).toMatchObject({ kind: 'network' });
+});
+
+test.each([{ DYNO: 'web.1' }, { KUBERNETES_SERVICE_HOST: '10.0.0.1' }, { VERCEL: '1' }])(
+  'with %j, KONTIKI_ONE_MACHINE needs force wherever nothing else finds the other replicas',
+  platform => {
+    const left = { ...platform, KONTIKI_ONE_MACHINE: 'true' };
+    for (const options of [{}, { peers: '/run/orders' }, { dataDir: 'data' }]) {
+      expect(() => plan(left, options)).toThrow('KONTIKI_ONE_MACHINE=force');
+      expect(() => plan({ ...left, NODE_ENV: 'development' }, options)).toThrow('=force');
+      plan({ ...left, KONTIKI_ONE_MACHINE: 'force' }, options);
+      plan(left, { ...options, oneMachine: true });
+      plan({ KONTIKI_ONE_MACHINE: 'true' }, options, { isContainer: true });
+    }
+    const secret = KONTIKI_SECRET;
+    plan(left, { store: '/store' });
+    plan(left, { store: { saveLease() {} } });
+    plan(left, { peers: 'app', secret });
+    plan(left, { dataDir: 'data', peers: 'a,b,c', address: 'a', secret });
+    plan(left, { isolated: true });
+  },
+);
+
+test.each([
+  [{}, {}, 'NODE_ENV=development'],
+  [LAPTOP, { isContainer: true }, 'KONTIKI_ONE_MACHINE=true'],
+  [{ DYNO: 'web.1' }, {}, 'KONTIKI_ONE_MACHINE=force'],
+])('the refusal for %j and %j is short, and names %s', (variables, machine, setting) => {
+  for (const options of [{}, { peers: '/run/orders' }, { dataDir: 'data' }]) {
+    expect(() => plan(variables, options, machine)).toThrow(setting);
+    expect(() => plan(variables, options, machine)).toThrow(/^.{1,360}$/);
+  }
 });
 
 test.each([

@@ -6,7 +6,9 @@ import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
+import { plainValue } from '../../../core/base/variables.ts';
 import { hasContainerFile } from '../../instances/open/system-instance-checks.ts';
+import type { Environment } from '../../instances/open/system-local-instances.ts';
 import type { Platform } from './plan.ts';
 
 export function systemPlatform(): Platform {
@@ -54,4 +56,17 @@ export function peerDirectory(name: string, scope: string): string {
   }
   const hash = createHash('sha256').update(`${name}\n${scope}`).digest('hex');
   return join(base, `${name.replace(/[^\w-]/g, '_').slice(0, 40)}-${hash.slice(0, 12)}`);
+}
+
+/** This process's NODE_ENV, by which the directory of a whole machine tells staging from production. */
+export function environmentIn(directory: string, service: string): Environment {
+  const mode = plainValue(process.env['NODE_ENV'] ?? '').toLowerCase();
+  const name = mode === '' ? 'no NODE_ENV' : `NODE_ENV=${mode}`;
+  return {
+    name,
+    refusal: (other, pid) =>
+      invalid(
+        `process ${pid} of this machine runs ${JSON.stringify(service)} with ${other}, and this one has ${name}. They would share their locks, jobs and maps. Give another environment its own \`name\`. To join that process, use its NODE_ENV, or set KONTIKI_PEERS=${directory}.`,
+      ),
+  };
 }

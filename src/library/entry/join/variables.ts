@@ -2,6 +2,7 @@
 
 import { invalid, wrongValue } from '../../../core/base/check-options.ts';
 import { literalValueWarning, plainValue, switchValue } from '../../../core/base/variables.ts';
+import { oneMachineValue } from '../../instances/open/system-instance-checks.ts';
 import { runsJobs } from '../../node/backups/options.ts';
 import type { AnyJoinOptions, Variables } from './options.ts';
 
@@ -39,6 +40,7 @@ export function withVariables(
   const role = given.role ?? text('KONTIKI_ROLE')?.toLowerCase() ?? 'member';
   if (role !== 'member' && role !== 'client')
     throw wrongValue('role (KONTIKI_ROLE)', role, 'member or client');
+  const oneMachine = given.oneMachine ?? oneMachineValue(variables);
   const isRehearsal = flag('KONTIKI_REHEARSAL') === true;
   const base =
     isRehearsal && given.backups
@@ -51,7 +53,7 @@ export function withVariables(
     store: given.store ?? text('KONTIKI_STORE', exists),
     zone: given.zone ?? text('KONTIKI_ZONE', () => true),
     secret: given.secret ?? (given.tls ? undefined : secret()),
-    oneMachine: given.oneMachine ?? flag('KONTIKI_ONE_MACHINE'),
+    oneMachine: oneMachine === 'force' || oneMachine,
     // A rehearsal often has a copy of production's variables, so only the option lets it run jobs.
     runJobs: given.runJobs ?? (runsJobs(base) && flag('KONTIKI_RUN_JOBS')),
     isolated: given.isolated ?? isIsolated(variables),

@@ -16,7 +16,9 @@ test.each([
   [PRODUCTION, true, 'a container'],
   [PRODUCTION, false, null],
   [{}, true, null],
-  [{ DYNO: 'web.1', KONTIKI_ONE_MACHINE: 'true' }, false, null],
+  [{ DYNO: 'web.1', KONTIKI_ONE_MACHINE: 'true' }, false, 'KONTIKI_ONE_MACHINE=force'],
+  [{ DYNO: 'web.1', KONTIKI_ONE_MACHINE: 'force' }, false, null],
+  [{ ...PRODUCTION, KONTIKI_ONE_MACHINE: 'true' }, true, null],
 ])('localInstances() with %j, in a container: %s, is refused for %s', (env, isContainer, place) => {
   const check = (more: object) => () =>
     checkLocalSource({ instances, ...more }, env, () => isContainer);

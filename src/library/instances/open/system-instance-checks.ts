@@ -53,10 +53,20 @@ export function checkLocalSource(
 ): void {
   if (checkpoint?.store.saveLease !== undefined || !LOCAL_SOURCES.has(instances)) return;
   const place = deployedPlace(env, isContainer);
-  if (place === null || switchValue('KONTIKI_ONE_MACHINE', env['KONTIKI_ONE_MACHINE'])) return;
+  const needed = hostedPlatform(env) === null ? true : 'force';
+  if (place === null || [needed, 'force'].includes(oneMachineValue(env) ?? false)) return;
   throw invalid(
-    `localInstances() finds only the processes of one machine or container, and this process runs ${place}. With several replicas, also during a release, each would run every job and grant every lock. Use dnsInstances(), or a shared checkpoint store (docs/guide/stores.md). If all processes run right here, set KONTIKI_ONE_MACHINE=true.`,
+    `localInstances() finds only the processes of one machine or container, and this process runs ${place}. With several replicas, also during a release, each would run every job and grant every lock. Use dnsInstances(), or a shared checkpoint store (docs/guide/stores.md). If all processes run right here, set KONTIKI_ONE_MACHINE=${needed}.`,
   );
+}
+
+/** The value of KONTIKI_ONE_MACHINE. A hosted platform needs `force`, because `true` is often left over from a laptop. */
+export function oneMachineValue(
+  env: Readonly<Record<string, string | undefined>>,
+): boolean | 'force' | undefined {
+  const value = env['KONTIKI_ONE_MACHINE'];
+  if (plainValue(value ?? '').toLowerCase() === 'force') return 'force';
+  return switchValue('KONTIKI_ONE_MACHINE', value);
 }
 
 /** Names the greatest risk of running without a lease, which removes all of them. Null if there is none. */

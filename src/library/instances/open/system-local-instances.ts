@@ -1,9 +1,11 @@
-// Service discovery on one machine. Each process registers an empty file named `<pid>-<port>` in a shared directory.
+// Service discovery on one machine. Each process registers a file named `<pid>-<port>` in a shared directory. The file is
+// empty, or names the process's environment.
 
-import { randomInt } from 'node:crypto';
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { randomInt, randomUUID } from 'node:crypto';
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { wrongValue } from '../../../core/base/check-options.ts';
 import type { InstanceSource } from '../base/options.ts';
 
@@ -14,6 +16,7 @@ const FILE = /^[1-9]\d{0,8}-[23]\d{4}$/;
 const PORTS_TRIED = 50;
 /** The port of a live instance is closed only while it starts a new incarnation. */
 const CLOSED_MS_MAX = 5000;
+const POLL_MS = 250;
 /** The results of localInstances(). */
 export const LOCAL_SOURCES = new WeakSet<object>();
 
@@ -23,28 +26,58 @@ export const LOCAL_SOURCES = new WeakSet<object>();
  */
 export function localInstances(dir: string): InstanceSource {
   if (typeof dir !== 'string' || dir === '') throw wrongValue('dir', dir, "a directory's path");
-  const directory = new Directory(path.resolve(dir));
-  const register = {
-    places: () => Array.from({ length: PORTS_TRIED }, () => `${HOST}:${randomInt(...PORTS)}`),
-    enter: (address: string) => directory.enter(address),
-    leave: (address: string) => directory.leave(address),
-  };
-  const source = Object.assign(() => directory.list(), { register });
+  const source = new PeerDirectory(dir).source;
   LOCAL_SOURCES.add(source);
   return source;
 }
 
-class Directory {
+/** Keeps the processes of other environments out of a directory. */
+export interface Environment {
+  /** Not empty. */
+  readonly name: string;
+  /** The error for a start beside the process `pid` of the environment `other`. */
+  refusal(other: string, pid: number): Error;
+}
+
+interface Registration {
+  readonly file: string;
+  readonly pid: number;
+  readonly port: number;
+  /** Null if the process has the same environment, or if one of the two names none. */
+  readonly otherEnvironment: string | null;
+}
+
+export class PeerDirectory {
+  readonly source: InstanceSource = Object.assign(() => this.#list(), {
+    register: {
+      places: () => Array.from({ length: PORTS_TRIED }, () => `${HOST}:${randomInt(...PORTS)}`),
+      enter: (address: string) => this.#enter(address),
+      leave: (address: string) => this.#leave(address),
+    },
+  });
   readonly #dir: string;
+  readonly #environment: Environment | undefined;
   readonly #own = new Set<string>();
   /** For each file: since when its port is closed, or null once it was found open. */
   #closedSince = new Map<string, number | null>();
 
-  constructor(dir: string) {
-    this.#dir = dir;
+  constructor(dir: string, environment?: Environment) {
+    this.#dir = path.resolve(dir);
+    this.#environment = environment;
   }
 
-  async enter(address: string): Promise<void> {
+  /** Rejects if a process of another environment runs. A file whose port is closed delays that by up to CLOSED_MS_MAX. */
+  async checkEnvironment(): Promise<void> {
+    if (this.#environment === undefined) return;
+    for (; ; await pause(POLL_MS)) {
+      const others = (await this.#registrations()).filter(one => one.otherEnvironment !== null);
+      if (others.length === 0) return;
+      const running = others.find(({ file }) => this.#closedSince.get(file) === null);
+      if (running) throw this.#environment.refusal(running.otherEnvironment!, running.pid);
+    }
+  }
+
+  async #enter(address: string): Promise<void> {
     if (!address.startsWith(`${HOST}:`) || !FILE.test(fileOf(address)))
       throw wrongValue(
         'address',
@@ -53,28 +86,54 @@ class Directory {
       );
     await this.#write(fileOf(address));
     this.#own.add(fileOf(address));
+    try {
+      // After the write, so that of two environments that start at once at least one sees the other.
+      await this.checkEnvironment();
+    } catch (error) {
+      await this.#leave(address);
+      throw error;
+    }
   }
 
-  leave(address: string): Promise<void> {
+  #leave(address: string): Promise<void> {
     this.#own.delete(fileOf(address));
     return this.#remove(fileOf(address));
   }
 
-  async list(): Promise<string[]> {
+  async #list(): Promise<string[]> {
+    const peers = (await this.#registrations()).filter(one => one.otherEnvironment === null);
+    return peers.map(({ port }) => `${HOST}:${port}`);
+  }
+
+  /** Those of the processes that may run. The files of the others are removed. */
+  async #registrations(): Promise<Registration[]> {
     const names = await readdir(this.#dir).catch((): string[] => []);
     const files = names.filter(name => FILE.test(name));
     // A deployment or a temp file cleaner may have removed the directory.
     for (const file of this.#own) if (!files.includes(file)) await this.#write(file);
     this.#closedSince = new Map([...this.#closedSince].filter(([file]) => files.includes(file)));
-    return (await Promise.all(files.map(file => this.#addressIn(file)))).flat();
+    return (await Promise.all(files.map(file => this.#registrationIn(file)))).flat();
   }
 
-  async #addressIn(file: string): Promise<string[]> {
+  async #registrationIn(file: string): Promise<Registration[]> {
     const [pid, port] = file.split('-').map(Number) as [number, number];
-    if (this.#own.has(file) || (runs(pid) && (await this.#mayListen(file, port))))
-      return [`${HOST}:${port}`];
-    await this.#remove(file);
-    return [];
+    if (this.#own.has(file)) return [{ file, pid, port, otherEnvironment: null }];
+    if (!(runs(pid) && (await this.#mayListen(file, port)))) {
+      await this.#remove(file);
+      return [];
+    }
+    try {
+      return [{ file, pid, port, otherEnvironment: await this.#otherEnvironmentIn(file) }];
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+      throw error;
+    }
+  }
+
+  async #otherEnvironmentIn(file: string): Promise<string | null> {
+    if (this.#environment === undefined) return null;
+    const name = await readFile(path.join(this.#dir, file), 'utf8');
+    return name === '' || name === this.#environment.name ? null : name;
   }
 
   /**
@@ -89,7 +148,10 @@ class Directory {
 
   async #write(file: string): Promise<void> {
     await mkdir(this.#dir, { recursive: true, mode: 0o700 });
-    await writeFile(path.join(this.#dir, file), '');
+    // A reader would admit the process of a file that is still empty.
+    const temporary = path.join(this.#dir, `${file}.${randomUUID()}`);
+    await writeFile(temporary, this.#environment?.name ?? '');
+    await rename(temporary, path.join(this.#dir, file));
   }
 
   #remove(file: string): Promise<void> {

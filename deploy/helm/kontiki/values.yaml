@@ -139,7 +139,7 @@ podDisruptionBudget:
 # ScheduleAnyway prefers different zones and nodes for the members. DoNotSchedule requires an even spread.
 spread:
   zones: ScheduleAnyway
-  # auto means DoNotSchedule.
+  # AtLeastThree also requires three machines: with fewer, a pod stays pending rather than share one. auto means AtLeastThree.
   nodes: auto
 
 # Both need the Prometheus Operator. `labels` are those by which your Prometheus selects them.

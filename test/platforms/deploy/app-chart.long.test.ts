@@ -110,11 +110,17 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     expect(securityContext.readOnlyRootFilesystem).toBe(true);
     expect(objects['PodDisruptionBudget/shop'].spec.maxUnavailable).toBe(1);
     expect(pod.topologySpreadConstraints).toMatchObject([
-      { topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'DoNotSchedule' },
+      { topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'DoNotSchedule', minDomains: 3 },
       { topologyKey: 'topology.kubernetes.io/zone', whenUnsatisfiable: 'ScheduleAnyway' },
     ]);
     const [settings] = objects['Job/shop-prepare'].spec.template.spec.containers[0].args;
     expect(JSON.parse(settings).spread).toBe('auto');
+    const even = render({ spread: { nodes: 'DoNotSchedule' } })['StatefulSet/shop'].spec.template
+      .spec;
+    expect(even.topologySpreadConstraints[0]).toEqual({
+      ...pod.topologySpreadConstraints[0],
+      minDomains: undefined,
+    });
   });
 
   test("the Services and the budget select the application's pods, and no Job's", () => {

@@ -38,15 +38,14 @@ class Forward {
 }
 
 test.each([
-  ['its secret', true, `${SECRET}\n`, 'true'],
-  ['a secret that is being changed', true, `the next secret of this release\n${SECRET}`, 'true'],
-  ['another secret', true, 'the secret of another release', 'does not accept the secret'],
-  ['a pod of 0.12', false, '', 'true'],
-])('with %s', async (_, asks, secret, expected) => {
+  ['its secret', `${SECRET}\n`, 'true'],
+  ['a secret that is being changed', `the next secret of this release\n${SECRET}`, 'true'],
+  ['another secret', 'the secret of another release', 'does not accept the secret'],
+])('with %s', async (_, secret, expected) => {
   vi.stubGlobal('WebSocket', Forward);
   const [port] = (await freePorts(1)) as [number];
   const answer: Parameters<typeof withSignIn>[0] = (_, response) => response.end('true');
-  await using server = createServer(asks ? withSignIn(answer, port, SECRET) : answer);
+  await using server = createServer(withSignIn(answer, port, SECRET));
   await once(server.listen(port, '127.0.0.1'), 'listening');
   const call = callConsole('shop-0', port, async () => secret, 'scale-down', { keep: 'shop-0' });
   expect(await call.then(String, String)).toContain(expected);

@@ -6,10 +6,11 @@ import { restartUnready } from '../../../deploy/helm/kontiki-app/files/restart.m
 
 describe('the check of the values', () => {
   const SETTINGS = { name: 'shop', replicas: 3, image: 'shop:1', volumes: '5Gi', revision: 3 };
+  const EVEN = { whenUnsatisfiable: 'DoNotSchedule' };
 
   function check(
     change: object,
-    { isImporting = false, hasStarted = true, status = {}, nodes = 'ScheduleAnyway' } = {},
+    { isImporting = false, hasStarted = true, status = {}, placement = {} } = {},
   ) {
     const annotations = {
       'kontiki/replicas': '3',
@@ -24,7 +25,11 @@ describe('the check of the values', () => {
           spec: {
             containers: [{ name: 'app', image: 'shop:1', env }],
             topologySpreadConstraints: [
-              { topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: nodes },
+              {
+                topologyKey: 'kubernetes.io/hostname',
+                whenUnsatisfiable: 'ScheduleAnyway',
+                ...placement,
+              },
             ],
           },
         },
@@ -38,6 +43,7 @@ describe('the check of the values', () => {
     [{ imports: true }, {}, 'would import nothing'],
     [{}, { isImporting: true, hasStarted: false }, 'still waits for its import'],
     [{ spread: 'auto' }, {}, 'set spread.nodes=ScheduleAnyway'],
+    [{ spread: 'auto' }, { placement: EVEN }, 'To keep it, set spread.nodes=DoNotSchedule'],
     [{ volumes: '6Gi' }, {}, 'persistence must stay 5Gi'],
     [{ replicas: 5, image: 'shop:2' }, {}, 'an image that runs already'],
     [{ replicas: 5 }, { status: { updateRevision: 'other' } }, 'wait for that rollout'],
@@ -49,7 +55,11 @@ describe('the check of the values', () => {
     ['a rollback to the revision that has imported', { imports: true, revision: 1 }, {}],
     ['an import that stays in the values', { imports: true }, { isImporting: true }],
     ['the first upgrade after an import', {}, { isImporting: true }],
-    ['the default placement of a new release', { spread: 'auto' }, { nodes: 'DoNotSchedule' }],
+    [
+      'the default placement of a new release',
+      { spread: 'auto' },
+      { placement: { ...EVEN, minDomains: 3 } },
+    ],
     ['a chosen placement', { spread: 'DoNotSchedule' }, {}],
     ['a rollback to the default placement', { spread: 'auto', revision: 1 }, {}],
     ['a growth', { replicas: 5 }, {}],

@@ -6,7 +6,14 @@ import { describe, expect, test } from 'vitest';
 import { suiteDirectory } from '../../support/directories.ts';
 import { hasHistory } from '../../support/released.ts';
 import { hasProgram } from '../../support/requirements.ts';
-import { PLAIN, template, templateOver, writeParentChart, writeReleasedChart } from './charts.ts';
+import {
+  PLAIN,
+  PLAIN_VALUES,
+  template,
+  templateOver,
+  writeParentChart,
+  writeReleasedChart,
+} from './charts.ts';
 
 type Objects = ReturnType<typeof template>;
 type Labels = Record<string, string>;
@@ -88,9 +95,9 @@ describe.runIf(hasProgram('helm') && hasHistory())('helm', () => {
 
   test('--reuse-values, which omits the new defaults, leaves the Services as they are', () => {
     const chart = writeReleasedChart(newPath());
-    const old = template('kontiki', chart);
+    const old = template('kontiki', chart, PLAIN_VALUES);
     cpSync(CHART, chart, { recursive: true, filter: path => !path.endsWith('values.yaml') });
-    const now = template('kontiki', chart);
+    const now = template('kontiki', chart, PLAIN_VALUES);
     expect(Object.keys(now).sort()).toEqual(Object.keys(old).sort());
     for (const key of ['Service/kontiki', 'Service/kontiki-peers'])
       expect(now[key].spec).toEqual(old[key].spec);

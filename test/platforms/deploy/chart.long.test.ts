@@ -76,7 +76,11 @@ describe.runIf(hasProgram('helm'))('helm', () => {
       expect(args).toContain('--backup-dir=/backups');
       for (const name of ['KONTIKI_ROOT_PASSWORD_FILE', 'KONTIKI_REFUSE_EMPTY_CLUSTER'])
         expect(env).toContainEqual(expect.objectContaining({ name }));
-      expect(spec.topologySpreadConstraints[0].whenUnsatisfiable).toBe('DoNotSchedule');
+      expect(spec.topologySpreadConstraints[0]).toMatchObject({
+        topologyKey: 'kubernetes.io/hostname',
+        whenUnsatisfiable: 'DoNotSchedule',
+        minDomains: 3,
+      });
       expect(over(objects, withClass)['StatefulSet/shop-kontiki'].spec.template.spec).toEqual(spec);
       expect(() => over({}, {})).toThrow('Set backup.storageClass');
     });
@@ -90,9 +94,23 @@ describe.runIf(hasProgram('helm'))('helm', () => {
       expect(() => over(live, { ...PLAIN, auth: { enabled: true } })).not.toThrow();
     });
 
+    test('keep an even spread over fewer than three machines only by choice', () => {
+      const even = { ...withClass, spread: { nodes: 'DoNotSchedule' } };
+      const live = over({}, even);
+      const [machines] =
+        live['StatefulSet/shop-kontiki'].spec.template.spec.topologySpreadConstraints;
+      expect([machines.whenUnsatisfiable, machines.minDomains]).toEqual([
+        'DoNotSchedule',
+        undefined,
+      ]);
+      expect(() => over(live, withClass)).toThrow(
+        'as it is, set spread.nodes=DoNotSchedule. The safer values are spread.nodes=AtLeastThree',
+      );
+    });
+
     test('must be chosen under `helm template`', () => {
       expect(() => template(CHART)).toThrow(
-        'set auth.enabled=true,backup.enabled=true,spread.nodes=DoNotSchedule.',
+        'set auth.enabled=true,backup.enabled=true,spread.nodes=AtLeastThree.',
       );
       expect(() => template(CHART, example('gitops.yaml'))).not.toThrow();
     });

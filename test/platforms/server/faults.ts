@@ -152,7 +152,7 @@ export const FAULTS: Record<string, (release: Release, writes: Writes) => Promis
 };
 
 /** These need a member on another node than the client's. */
-export const NEEDS_NODES = ['drain', 'cut-off'];
+export const NEEDS_NODES = ['drain', 'cut-off', 'manual', 'placement'];
 
 async function leaderAwayFromWriter(release: Release): Promise<{ pod: string; node: string }> {
   const nodes = await Promise.all(PODS.map(pod => release.get(`pod/${pod}`, '{.spec.nodeName}')));

@@ -25,6 +25,7 @@ export const INSTALLS: Record<string, (lab: Lab) => Promise<unknown>> = {
   password: lab => step('authentication after a restore', () => password(lab)),
   once: lab => step('a release bootstraps only once', () => bootstrapOnce(lab)),
   upgrade,
+  placement: lab => step('two machines get two pods', () => placement(lab)),
   aliases: lab => step('upgrade two aliases of the released chart', () => aliases(lab)),
   syncs: lab => step('two syncs of `helm template`', () => syncs(lab)),
   reinstall: lab => step('reinstall, and install from a snapshot', () => reinstall(lab)),
@@ -150,6 +151,22 @@ async function upgrade(lab: Lab): Promise<void> {
     await release.upgrade('autoMembers=true', 'autoRepair=true');
     await release.healthy();
   });
+  await release.uninstall();
+}
+
+async function placement(lab: Lab): Promise<void> {
+  const release = await Release.inNewNamespace(lab, 'placement');
+  await release.kubectl('label', '--overwrite', 'node/node1', 'node/node2', 'pool=two');
+  const values = '--set=nodeSelector.pool=two,bootstrapOnce=false,spread.nodes=auto';
+  await release.helm('install', CHART, PLAIN_VALUES, values);
+  await eventually('one pod is refused by the scheduler', async () => {
+    assert.match(await release.get('pods', '{..conditions[*].message}'), /topology spread/);
+    const machines = (await release.get('pods', '{..spec.nodeName}')).split(' ');
+    assert.deepEqual(machines.sort(), ['node1', 'node2']);
+  });
+  await release.upgrade('spread.nodes=DoNotSchedule');
+  await release.healthy();
+  await assert.rejects(release.upgrade('spread.nodes=auto'), /set spread.nodes=DoNotSchedule/);
   await release.uninstall();
 }
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { eventually, step } from '../deployment/steps.ts';
 import type { Lab } from '../lab/lab.ts';
 import { startBucket } from './bucket.ts';
-import { ADMIN_URL, Release, WITHOUT_WAIT } from './release.ts';
+import { ADMIN_URL, ON_ONE_MACHINE, Release, WITHOUT_WAIT } from './release.ts';
 
 const WRONG_KEY = 'SignatureDoesNotMatch';
 /** The example's second pod crashes with this command, after the third has become ready. */
@@ -28,7 +28,7 @@ export async function liveWithCorrections(lab: Lab, project: string) {
   await step('an install with a wrong key, and its correction', async () => {
     await manual('--from-env-file=bucket.env');
     await setKey('wrong');
-    seats.setValues({ minReadySeconds: 0, preStopSeconds: 5 });
+    seats.setValues({ minReadySeconds: 0, preStopSeconds: 5, ...ON_ONE_MACHINE });
     await manual('install shop node_modules/kontiki/deploy/helm/kontiki-app -f values.yaml\n');
     for (const pod of ['seats-0', 'seats-1', 'seats-2']) await hasLogged(pod, WRONG_KEY);
     const before = await podIds('seats-0', 'seats-2');

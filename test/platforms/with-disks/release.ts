@@ -10,6 +10,8 @@ import { Bookings } from './bookings.ts';
 import { type Manual, manualIn } from './manual.ts';
 
 export const ADMIN_URL = '--url=http://127.0.0.1:3001';
+/** The values that the manual gives for a trial on fewer than three machines. */
+export const ON_ONE_MACHINE = { spread: { nodes: 'ScheduleAnyway' } };
 export const WITHOUT_WAIT = { 'kubectl rollout': '# kubectl rollout' };
 
 export class Release implements Disposable {

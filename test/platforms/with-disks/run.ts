@@ -11,7 +11,7 @@ import { Bookings } from './bookings.ts';
 import { startBucket } from './bucket.ts';
 import { manualIn } from './manual.ts';
 import { OLD_FILE, OLD_SEATS } from './projects.ts';
-import { Release, WITHOUT_WAIT } from './release.ts';
+import { ON_ONE_MACHINE, Release, WITHOUT_WAIT } from './release.ts';
 
 /** The leader stores the writes every three seconds. The rest allows for the upload on a busy machine. */
 const BACKUP_LAG_MS = 8000;
@@ -20,6 +20,7 @@ export async function liveUnderRun(lab: Lab, project: string) {
   using _bucket = startBucket(lab, project);
   using shop = new Release(lab, project, 'shop');
   const { manual } = shop;
+  shop.setValues(ON_ONE_MACHINE);
 
   await step('an install, and an import', async () => {
     await manual('--from-env-file=bucket.env');

@@ -32,9 +32,9 @@ export async function checkChange(settings, live, hasStarted) {
   const placement = live?.spec.template.spec.topologySpreadConstraints?.find(
     one => one.topologyKey === 'kubernetes.io/hostname',
   );
-  if (spread === 'auto' && placement?.whenUnsatisfiable === 'ScheduleAnyway' && !isRollback)
+  if (spread === 'auto' && placement && placement.minDomains === undefined && !isRollback)
     throw new Error(
-      'This upgrade would change the placement of the pods, so choose it. To keep it, set spread.nodes=ScheduleAnyway. The safer value is spread.nodes=DoNotSchedule, if `kubectl get pods -o wide` shows an even spread over the machines.',
+      `This upgrade would change the placement of the pods, so choose it. To keep it, set spread.nodes=${placement.whenUnsatisfiable}. The safer value is spread.nodes=AtLeastThree, if \`kubectl get pods -o wide\` shows an even spread over three machines or more.`,
     );
 
   // New pods vote as soon as they start. If their release crashes, they can take the majority from the old pods.

@@ -9,7 +9,7 @@ const DATA = 0;
 
 /**
  * Resolves to the answer of the console's JSON API. With `args`, the call is a command.
- * @param readSecret Resolves to the members' secret. A pod of 0.12 does not ask for it.
+ * @param readSecret Resolves to the members' secret.
  */
 export async function callConsole(name, port, readSecret, call, args) {
   let response = await send(name, port, call, args, []);

@@ -21,10 +21,14 @@ spec:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   topologySpreadConstraints:
-    {{- range $key, $rule := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" (replace "auto" "DoNotSchedule" .Values.spread.nodes) }}
+    {{- range $key, $rule := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" (replace "auto" "AtLeastThree" .Values.spread.nodes) }}
     - topologyKey: {{ $key }}
       maxSkew: 1
-      whenUnsatisfiable: {{ $rule }}
+      {{- if eq $rule "AtLeastThree" }}
+      {{- /* With fewer machines, each takes one pod. The number does not follow `replicas`, so a resize restarts no pod. */}}
+      minDomains: 3
+      {{- end }}
+      whenUnsatisfiable: {{ replace "AtLeastThree" "DoNotSchedule" $rule }}
       labelSelector:
         matchLabels:
           {{- include "kontiki-app.selector" $ | nindent 10 }}

@@ -8,4 +8,4 @@ backup:
   enabled: true
   existingClaim: kontiki-backups
 spread:
-  nodes: DoNotSchedule
+  nodes: AtLeastThree

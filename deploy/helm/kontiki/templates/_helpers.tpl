@@ -142,7 +142,7 @@ labels:
 {{- $volumes := list -}}
 {{- range .spec.template.spec.volumes }}{{ $volumes = append $volumes .name }}{{ end -}}
 {{- $spread := dict -}}
-{{- range .spec.template.spec.topologySpreadConstraints }}{{ $_ := set $spread .topologyKey .whenUnsatisfiable }}{{ end -}}
+{{- range .spec.template.spec.topologySpreadConstraints }}{{ $_ := set $spread .topologyKey (ternary "AtLeastThree" .whenUnsatisfiable (hasKey . "minDomains")) }}{{ end -}}
 {{- dict
   "auth.enabled" (has "kontiki-root-password" $volumes)
   "backup.enabled" (has "backups" $volumes)

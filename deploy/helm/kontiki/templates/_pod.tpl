@@ -24,10 +24,14 @@
         {{- toYaml . | nindent 8 }}
       {{- end }}
       topologySpreadConstraints:
-        {{- range $key, $rule := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" (replace "auto" "DoNotSchedule" .Values.spread.nodes) }}
+        {{- range $key, $rule := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" (replace "auto" "AtLeastThree" .Values.spread.nodes) }}
         - topologyKey: {{ $key }}
           maxSkew: 1
-          whenUnsatisfiable: {{ $rule }}
+          {{- if eq $rule "AtLeastThree" }}
+          {{- /* With fewer machines, each takes one pod. The number does not follow `replicas`, so a resize restarts no pod. */}}
+          minDomains: 3
+          {{- end }}
+          whenUnsatisfiable: {{ replace "AtLeastThree" "DoNotSchedule" $rule }}
           labelSelector:
             {{- include "kontiki.memberSelector" $ | nindent 12 }}
         {{- end }}

@@ -7,7 +7,7 @@ This is no hook, because `kubectl apply` runs hooks beside the change that they 
 {{- $given := dict "auth.enabled" .Values.auth.enabled "backup.enabled" .Values.backup.enabled "spread.nodes" .Values.spread.nodes }}
 {{- $safe := list }}
 {{- $running := list }}
-{{- range $key, $value := dict "auth.enabled" "true" "backup.enabled" "true" "spread.nodes" "DoNotSchedule" }}
+{{- range $key, $value := dict "auth.enabled" "true" "backup.enabled" "true" "spread.nodes" "AtLeastThree" }}
 {{- $now := get $live $key | toString }}
 {{- if and (eq (get $given $key | toString) "auto") (or (not $canLookUp) (and $live (ne $now $value))) }}
 {{- $safe = append $safe (print $key "=" $value) }}
@@ -17,7 +17,7 @@ This is no hook, because `kubectl apply` runs hooks beside the change that they 
 {{- if and $safe $live }}
 {{- fail (printf "this upgrade would change authentication, backups or placement, so choose their values. To keep the release as it is, set %s. The safer values are %s (docs/reference/helm.md)" (join "," $running) (join "," $safe)) }}
 {{- else if $safe }}
-{{- fail (printf "`helm template` can't read the running release, so choose the values for authentication, backups and placement. For a new release, set %s. One that was installed with the defaults of 0.12 has auth.enabled=false,backup.enabled=false,spread.nodes=ScheduleAnyway (docs/reference/helm.md)" (join "," $safe)) }}
+{{- fail (printf "`helm template` can't read the running release, so choose the values for authentication, backups and placement. For a new release, set %s. To keep a running release as it is, set the values that it has (docs/reference/helm.md)" (join "," $safe)) }}
 {{- end }}
 {{- with .Values.backup }}
 {{- if and (eq (toString .enabled) "auto") (not (or .storageClass .existingClaim)) }}

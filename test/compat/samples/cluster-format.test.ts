@@ -69,6 +69,13 @@ test('the stamp of a command in format 13', () => {
   expect(contentOf(Buffer.from(hex, 'hex'))).toMatchObject({ stamp, command: { 0: 0x37 } });
 });
 
+test('the stamp of a command in format 14', () => {
+  const stamp = { time: 300, seed: 1, extraSeed: [2, 3, 2 ** 32 - 1], format: 14 } as const;
+  const hex = '010bac02010000000200000003000000ffffffff37';
+  expect(Buffer.from(stampedData(Uint8Array.of(0x37), stamp)).toString('hex')).toBe(hex);
+  expect(contentOf(Buffer.from(hex, 'hex'))).toMatchObject({ stamp, command: { 0: 0x37 } });
+});
+
 test('the binary commands of `kontiki run` in format 13', () => {
   const bytes = (hex: string) => Buffer.from(hex, 'hex');
   const end = { format: 2, pageSize: 0, pageCount: 0, untidy: 1 };

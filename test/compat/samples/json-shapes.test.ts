@@ -119,6 +119,13 @@ const RESTORE_STATUSES: RestoreStatus[] = [
 const SCHEMA_COMMANDS: SchemaCommand[] = [
   { do: 'announce', node: 1, migrations: [2], commands: ['c'] },
   { do: 'migrate', stamp: { time: 1, seed: 2 }, from: 3, migrations: ['sql'], commands: ['c'] },
+  {
+    do: 'migrate',
+    stamp: { time: 1, seed: 2, extraSeed: [3, 4, 5], format: 14 },
+    from: 6,
+    migrations: [],
+    commands: [],
+  },
 ];
 
 const INTERNAL_COMMANDS: InternalCommand[] = [

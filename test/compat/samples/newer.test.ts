@@ -155,7 +155,7 @@ describe('data with a version one higher', () => {
   test.each<[string, () => unknown]>([
     ['a file of LMDB', openFileOfLmdb],
     ['a command of a server', () => applyBatch(new KvMachine(new MemoryBackend()), AT, [later()])],
-    ['a command of the library', () => hear(Uint8Array.of(1, 11))],
+    ['a command of the library', () => hear(Uint8Array.of(1, 12))],
     ['a binary lock command', () => hear(Uint8Array.of(1, 7, 3))],
     ['a note of the library', () => hear(Uint8Array.of(1, 2, ...letters('{"kind":"other"}')))],
   ])('%s, which has no room for it: whoever wrote it', async (_, open) => {

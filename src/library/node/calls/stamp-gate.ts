@@ -3,15 +3,14 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import type { Driver } from '../../../core/replica/driver/driver.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
-import { isStamped, restampedData, withNarrowStamp } from '../formats/envelope.ts';
-import { type Stamp, WIDE_STAMP_FORMAT } from '../formats/stamp.ts';
+import { isStamped, restampedData, withUnguardedStamp } from '../formats/envelope.ts';
+import { GUARDED_FORMAT } from '../formats/stamp.ts';
 
 export interface StampGateParts {
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
   readonly reader: Pick<Driver, 'read'>;
   format(): number;
-  stamp(): Stamp;
   /** Called before a command with a stamp is proposed. */
   beforeStamped(): void;
 }
@@ -27,12 +26,12 @@ export class StampGate {
   /** Returns the data to propose, or null if the command has to wait for catchUp(). */
   admit(data: Uint8Array): Uint8Array | null {
     if (!isStamped(data)) return data;
-    const { beforeStamped, format, stamp } = this.#parts;
+    const { beforeStamped, format } = this.#parts;
     beforeStamped();
-    const isWide = format() >= WIDE_STAMP_FORMAT;
-    const narrow = isWide || !this.#hasCaughtUp ? withNarrowStamp(data) : null;
-    if (narrow === null) return data;
-    return isWide ? restampedData(narrow, { ...stamp(), time: narrow.stamp!.time }) : null;
+    const isGuarded = format() >= GUARDED_FORMAT;
+    const old = isGuarded || !this.#hasCaughtUp ? withUnguardedStamp(data) : null;
+    if (old === null) return data;
+    return isGuarded ? restampedData(old, { ...old.stamp!, format: GUARDED_FORMAT }) : null;
   }
 
   /** `send` gets the time that is left. */

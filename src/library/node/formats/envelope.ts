@@ -7,11 +7,12 @@
 //     1 3 fence command        applied only while the proposer holds a lock; may contain another envelope
 //     1 4 trace command        proposed with a trace context; may contain another envelope
 //     1 5 time seed command    with the proposer's time and a random seed; may contain another envelope
-//     1 6 key command          applied once for its idempotency key; contains the envelope 5 or 9
+//     1 6 key command          applied once for its idempotency key; contains the envelope 5, 9 or 11
 //     1 7 command              a lock command in binary form (lock-command-codec.ts)
 //     1 8 alone json           a command of the write lock (node/transactions); `alone` is 1 if it needs a batch of its own
 //     1 9 time seed command    as the envelope 5, with a seed of 128 bits (stamp.ts)
 //     1 10 time command        a direct command: a write of the transaction engine without the write lock
+//     1 11 time seed command   as the envelope 9, with the rules of cluster format 14 (stamp.ts)
 
 import { KontikiError } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
@@ -24,7 +25,7 @@ import type { CoordinationCommand } from '../../../shared/coordination/host.ts';
 import type { Fence } from '../../../shared/coordination/locks/lock-table.ts';
 import { isKnownKind } from './internal-commands.ts';
 import { readLockCommand, writeLockCommand } from './lock-command-codec.ts';
-import type { Stamp } from './stamp.ts';
+import { GUARDED_FORMAT, type Stamp } from './stamp.ts';
 import type { ComparisonCommand, SchemaCommand, TypesCommand } from './table-commands.ts';
 
 /** The first byte of an envelope. No JSON text starts with it. */
@@ -40,6 +41,7 @@ const LOCK = 7;
 const TRANSACTION = 8;
 const WIDE_STAMPED = 9;
 const DIRECT = 10;
+const GUARDED_STAMPED = 11;
 /** The header of an internal command as text, to be encoded together with its JSON. */
 export const INTERNAL_PREFIX = String.fromCharCode(ENVELOPE, INTERNAL);
 const SCHEMA_PREFIX = utf8Of('{"kind":"schema"', INTERNAL_PREFIX);
@@ -158,20 +160,22 @@ export function fencedData(data: Uint8Array, { name, token }: Fence): Uint8Array
 }
 
 /** Adds a stamp to the output of commandData(). */
-export function stampedData(data: Uint8Array, { time, seed, extraSeed }: Stamp): Uint8Array {
+export function stampedData(data: Uint8Array, stamp: Stamp): Uint8Array {
+  const { time, seed, extraSeed, format } = stamp;
+  const wide = format === undefined ? WIDE_STAMPED : GUARDED_STAMPED;
   return framed(data, writer => {
-    writer.u8(extraSeed === undefined ? STAMPED : WIDE_STAMPED);
+    writer.u8(extraSeed === undefined ? STAMPED : wide);
     writer.varint(time);
     writer.u32(seed);
     for (const word of extraSeed ?? []) writer.u32(word);
   });
 }
 
-/** The command in the data, if its stamp has no `extraSeed`. */
-export function withNarrowStamp(data: Uint8Array): UserCommand | null {
-  if (!isStamped(data) || data[1] === WIDE_STAMPED || isTransaction(data)) return null;
+/** The command in the data, if its stamp has no `format`. */
+export function withUnguardedStamp(data: Uint8Array): UserCommand | null {
+  if (!isStamped(data) || data[1] === GUARDED_STAMPED || isTransaction(data)) return null;
   const content = contentOf(data) as UserCommand;
-  return content.stamp !== undefined && content.stamp.extraSeed === undefined ? content : null;
+  return content.stamp !== undefined && content.stamp.format === undefined ? content : null;
 }
 
 /** Encodes a user's command again, with another stamp. */
@@ -249,10 +253,14 @@ export function contentOf(data: Uint8Array): Content {
   if (kind === TRACED) return tracedContent(data, reader);
   if (kind === STAMPED)
     return wrapped(data, reader, { stamp: { time: reader.varint(), seed: reader.u32() } });
-  if (kind === WIDE_STAMPED) {
+  if (kind === WIDE_STAMPED || kind === GUARDED_STAMPED) {
     const [time, seed] = [reader.varint(), reader.u32()];
     const extraSeed = [reader.u32(), reader.u32(), reader.u32()] as const;
-    return wrapped(data, reader, { stamp: { time, seed, extraSeed } });
+    const stamp: Stamp =
+      kind === WIDE_STAMPED
+        ? { time, seed, extraSeed }
+        : { time, seed, extraSeed, format: GUARDED_FORMAT };
+    return wrapped(data, reader, { stamp });
   }
   if (kind === KEYED)
     return wrapped(data, reader, { key: jsonCodec.decode(reader.bytes()) as string });
@@ -263,7 +271,7 @@ export function contentOf(data: Uint8Array): Content {
     const command = reader.raw(reader.remaining);
     return { note: null, version: 1, command, fence: null, isTransaction: true, directAt };
   }
-  if (kind > DIRECT) throw newerCommand(`kind ${kind}`);
+  if (kind > GUARDED_STAMPED) throw newerCommand(`kind ${kind}`);
   const version = kind === VERSIONED ? reader.varint() : 1;
   const rest = data.subarray(data.length - reader.remaining);
   if (kind !== INTERNAL) return { note: null, version, command: rest, fence: null };

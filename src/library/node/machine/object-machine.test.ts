@@ -121,12 +121,12 @@ const bank = () =>
   });
 
 test.each([
-  [true, false, 100],
-  [true, true, 100],
-  [false, false, 70],
+  [true, false],
+  [true, true],
+  [false, false],
 ])(
-  'a command that throws (upgrade finished: %s, without its proxies: %s) leaves %i cents, also in a replay',
-  async (finishUpgrade, serializes, cents) => {
+  'a command that throws (upgrade finished: %s, without its proxies: %s) changes nothing, also in a replay',
+  async (finishUpgrade, serializes) => {
     await using cluster = await testCluster(3, { machine: bank, ...({ finishUpgrade } as object) });
     await cluster.crash(2);
     // A node that has just started does not know the cluster's format yet.
@@ -138,10 +138,17 @@ test.each([
     await cluster.restart(3);
     for (const node of cluster.nodes)
       expect(await cluster.run(node.read(({ state }) => state.accounts.get('ann')))).toEqual({
-        cents,
+        cents: 100,
       });
   },
 );
+
+test('a command of an entry before cluster format 13 keeps the changes before its throw', () => {
+  const machine = bank();
+  const context = { index: 1, term: 1, stamp: { time: 1, seed: 5 } };
+  expect(() => machine.apply({ type: 'move', to: 'bob' }, context)).toThrow('no account');
+  expect(machine.state.accounts.get('ann')).toEqual({ cents: 70 });
+});
 
 test("a command's helper that uses `machine.state` works on the command's own state", async () => {
   const shop = () => {

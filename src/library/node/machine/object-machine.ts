@@ -14,6 +14,7 @@ import type { StateMachine, Versioned } from '../interfaces/state-machine.ts';
 import { SCANNER, type StateScanner } from '../interfaces/state-scanner.ts';
 import { COMMANDS, INITIAL_STATE, MIGRATES, TYPES } from '../interfaces/state-shape.ts';
 import { runOnDraft } from './draft/draft.ts';
+import { runAs } from './draft/kept-views.ts';
 import { scanObject } from './object-scanner.ts';
 
 /** The functions of the commands, by their `type`. Each gets the state, its command and the context. */
@@ -107,8 +108,10 @@ export function objectMachine<State extends object, Handlers extends CommandHand
           state = plain;
         }
       };
-      const isDirect = context.stamp?.extraSeed === undefined || context.isDirect;
-      return isDirect ? run(state) : runOnDraft(state, run);
+      const { stamp, isDirect } = context;
+      const isGuarded = stamp?.format !== undefined;
+      if (stamp?.extraSeed !== undefined && !isDirect) return runOnDraft(state, run, isGuarded);
+      return runAs(isGuarded ? 'direct' : 'unguarded', () => run(state));
     },
     snapshot: () => state,
     restore(saved: State): void {

@@ -108,7 +108,7 @@ export function assembleCore<M extends AnyStateMachine>(inputs: NodeInputs<M>): 
   const beforeStamped = () => consistency.types.checkIfChanged();
   const commands = new TypedDriver(replica.driver, result, clock, {
     gate: migrator ?? undefined,
-    stamps: new StampGate({ clock, ...timing, reader, format, stamp, beforeStamped }),
+    stamps: new StampGate({ clock, ...timing, reader, format, beforeStamped }),
   });
   const propose = proposerFor(commands, sink => meter.timed(sink));
   const access = new StateAccess({

@@ -2,20 +2,31 @@
 
 import { isApplyBug } from '../../formats/reply.ts';
 import { RUN_DIRECTLY } from '../../interfaces/command-context.ts';
+import { checkLateChange, isKeptWriteError, keptWriteError, runAs } from './kept-views.ts';
 import type { Overlay } from './overlay.ts';
-import { ArrayHandler, CollectionHandler, ObjectHandler, TARGET, type ViewHost } from './views.ts';
+import {
+  ArrayHandler,
+  CollectionHandler,
+  HOST,
+  ObjectHandler,
+  TARGET,
+  type ViewHost,
+} from './views.ts';
 
 type Fields = Record<string | symbol, unknown>;
 
 /**
  * Returns the command's result, or throws its error with the state unchanged. Throws RUN_DIRECTLY, also with the state
  * unchanged, if the view may be the cause of the failure.
+ *
+ * @param isGuarded Selects the rules of kept-views.ts.
  */
 export function runOnDraft<State extends object>(
   state: State,
   command: (state: State) => unknown,
+  isGuarded = true,
 ): unknown {
-  const draft = new Draft();
+  const draft = new Draft(isGuarded);
   const clone = Reflect.get(globalThis, 'structuredClone') as (...given: unknown[]) => unknown;
   // structuredClone() refuses a proxy without calling any trap, so it gets a copy of what the command sees.
   Reflect.set(globalThis, 'structuredClone', (value: unknown, options: unknown) => {
@@ -27,11 +38,16 @@ export function runOnDraft<State extends object>(
     }
   });
   try {
-    return draft.commit(command(draft.view(state) as State));
+    const result = runAs(isGuarded ? 'draft' : 'unguarded', () =>
+      command(draft.view(state) as State),
+    );
+    return runAs('unguarded', () => draft.commit(result));
   } catch (error) {
-    draft.abort();
+    runAs('unguarded', () => draft.abort());
+    if (isKeptWriteError(error)) throw error;
     throw draft.hasGivenUp || isOfView(error) ? RUN_DIRECTLY : error;
   } finally {
+    draft.end();
     Reflect.set(globalThis, 'structuredClone', clone);
   }
 }
@@ -68,6 +84,8 @@ function copyOf(value: unknown, copies: Map<object, object>): unknown {
 }
 
 class Draft implements ViewHost {
+  readonly isGuarded: boolean;
+  hasEnded = false;
   hasGivenUp = false;
   /** The view of each object that the command has seen. An object that it has created is its own view. */
   readonly #views = new Map<object, object>();
@@ -77,6 +95,10 @@ class Draft implements ViewHost {
   readonly #created: object[] = [];
   readonly #overlays: Overlay<unknown>[] = [];
   readonly #undos: (() => void)[] = [];
+
+  constructor(isGuarded: boolean) {
+    this.isGuarded = isGuarded;
+  }
 
   view(value: unknown): unknown {
     if (!isObject(value)) return value;
@@ -89,7 +111,7 @@ class Draft implements ViewHost {
     const target = this.targetOf(value);
     if (isObject(target) && !this.#views.has(target)) {
       this.#views.set(target, target);
-      this.#created.push(target);
+      if (!this.hasEnded) this.#created.push(target);
     }
     return target;
   }
@@ -101,20 +123,22 @@ class Draft implements ViewHost {
   }
 
   onCommit(overlay: Overlay<unknown>): void {
-    this.#overlays.push(overlay);
+    if (!this.hasEnded) this.#overlays.push(overlay);
   }
 
   onAbort(undo: () => void): void {
-    this.#undos.push(undo);
+    if (!this.hasEnded) this.#undos.push(undo);
   }
 
   giveUp(): never {
+    if (this.hasEnded) checkLateChange(this);
     this.hasGivenUp = true;
     throw RUN_DIRECTLY;
   }
 
   /** Returns the result without views. */
   commit(result: unknown): unknown {
+    if (this.#overlays.some(overlay => overlay.hasConflict)) throw keptWriteError();
     // The command may have caught the error.
     if (this.hasGivenUp) this.giveUp();
     const seen = new Set<object>();
@@ -128,7 +152,15 @@ class Draft implements ViewHost {
     for (const undo of this.#undos.reverse()) undo();
   }
 
+  end(): void {
+    this.hasEnded = true;
+    if (this.isGuarded) for (const overlay of this.#overlays) overlay.release();
+  }
+
   #createView(value: object): object {
+    // A kept view in the state. That of an older entry may have a part of the state in its overlay.
+    if (((value as Fields)[HOST] as ViewHost | undefined)?.isGuarded)
+      return this.view((value as Fields)[TARGET]) as object;
     const prototype: unknown = Object.getPrototypeOf(value);
     if (prototype === Object.prototype || prototype === null)
       return Object.isExtensible(value)
@@ -148,13 +180,19 @@ class Draft implements ViewHost {
       const bytes = new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
       const before = bytes.slice();
       this.onAbort(() => bytes.set(before));
-    } else this.giveUp();
+    } else return this.#unfollowed(value);
     return value;
+  }
+
+  /** For an object that no proxy can follow. A kept view returns it, as a plain object would. */
+  #unfollowed(value: object): object {
+    return this.hasEnded && this.isGuarded ? value : this.giveUp();
   }
 
   /** A proxy must return the very values of a frozen object, whose changes would then go unnoticed. */
   #frozenCopy(value: object, copy: object): object {
-    if (!Object.isFrozen(value) || Object.hasOwn(value, '__proto__')) this.giveUp();
+    if (!Object.isFrozen(value) || Object.hasOwn(value, '__proto__'))
+      return this.#unfollowed(value);
     for (const [key, field] of Object.entries(value)) (copy as Fields)[key] = this.view(field);
     (this.#frozen ??= new Map()).set(copy, value);
     return Object.freeze(copy);

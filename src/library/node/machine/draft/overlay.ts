@@ -1,5 +1,9 @@
 // The uncommitted changes of a map, set or object. They are kept beside it, because a deleted key could not be put back in its place.
 
+import { type Lifetime, placeOfLateWrite } from './kept-views.ts';
+
+const ABSENT = Symbol('absent');
+
 export interface Keyed<K> {
   has(key: K): boolean;
   get(key: K): unknown;
@@ -8,61 +12,103 @@ export interface Keyed<K> {
   keys(): Iterable<K>;
 }
 
+interface Written<K> {
+  readonly key: K;
+  readonly before: unknown;
+  readonly previous: Written<K> | null;
+}
+
+/** Each collection is created when it is first needed, because most overlays need one or none. */
 export class Overlay<K> {
   /** The removed keys that iterations have passed over. */
   skipped = 0;
   readonly #base: Keyed<K>;
-  readonly #changed = new Map<K, unknown>();
-  readonly #removed = new Set<K>();
+  readonly #lifetime: Lifetime;
+  #changed: Map<K, unknown> | null = null;
+  #removed: Set<K> | null = null;
   /** New keys, and those that were removed and set again. Both come last. */
-  readonly #added = new Map<K, unknown>();
+  #added: Map<K, unknown> | null = null;
+  /** Each written key, with the value that the base had for it then. */
+  #written: Written<K> | null = null;
 
-  constructor(base: Keyed<K>) {
+  constructor(base: Keyed<K>, lifetime: Lifetime) {
     this.#base = base;
+    this.#lifetime = lifetime;
   }
 
   get growth(): number {
-    return this.#added.size - this.#removed.size;
+    return (this.#added?.size ?? 0) - (this.#removed?.size ?? 0);
+  }
+
+  /** Whether the command has changed one of these keys through a plain object too. The commit would overwrite that. */
+  get hasConflict(): boolean {
+    for (let one = this.#written; one !== null; one = one.previous)
+      if (!Object.is(this.#baseValue(one.key), one.before)) return true;
+    return false;
   }
 
   has(key: K): boolean {
-    return this.#added.has(key) || this.#isInBase(key);
+    return this.#added?.has(key) || (this.#base.has(key) && !this.#removed?.has(key));
   }
 
   get(key: K): unknown {
-    if (this.#added.has(key)) return this.#added.get(key);
-    if (this.#removed.has(key)) return undefined;
-    return (this.#changed.has(key) ? this.#changed : this.#base).get(key);
+    if (this.#added?.has(key)) return this.#added.get(key);
+    if (this.#removed?.has(key)) return undefined;
+    return (this.#changed?.has(key) ? this.#changed : this.#base).get(key);
   }
 
   set(key: K, value: unknown): void {
-    (this.#isInBase(key) ? this.#changed : this.#added).set(key, value);
+    const before = this.#baseValue(key);
+    if (this.#writesThrough(key, before, value)) this.#base.set(key, value);
+    else if (before === ABSENT || this.#removed?.has(key))
+      (this.#added ??= new Map()).set(key, value);
+    else (this.#changed ??= new Map()).set(key, value);
   }
 
   delete(key: K): boolean {
-    if (this.#added.delete(key)) return true;
-    if (!this.#isInBase(key)) return false;
-    this.#changed.delete(key);
-    this.#removed.add(key);
+    const before = this.#baseValue(key);
+    if (this.#writesThrough(key, before, ABSENT)) {
+      this.#base.delete(key);
+      return before !== ABSENT;
+    }
+    if (this.#added?.delete(key)) return true;
+    if (before === ABSENT || this.#removed?.has(key)) return false;
+    this.#changed?.delete(key);
+    (this.#removed ??= new Set()).add(key);
     return true;
   }
 
   /** Follows the changes that are made meanwhile, as the iterator of a Map does. */
   *keys(): Generator<K> {
     for (const key of this.#base.keys()) {
-      if (this.#removed.has(key)) this.skipped += 1;
+      if (this.#removed?.has(key)) this.skipped += 1;
       else yield key;
     }
-    yield* this.#added.keys();
+    if (this.#added !== null) yield* this.#added.keys();
   }
 
   commit(): void {
-    for (const key of this.#removed) this.#base.delete(key);
-    for (const [key, value] of this.#changed) this.#base.set(key, value);
-    for (const [key, value] of this.#added) this.#base.set(key, value);
+    const base = this.#base;
+    if (this.#removed !== null) for (const key of this.#removed) base.delete(key);
+    if (this.#changed !== null) for (const [key, value] of this.#changed) base.set(key, value);
+    if (this.#added !== null) for (const [key, value] of this.#added) base.set(key, value);
   }
 
-  #isInBase(key: K): boolean {
-    return this.#base.has(key) && !this.#removed.has(key);
+  /** Forgets the changes, so that a kept view shows the base. */
+  release(): void {
+    this.#changed = this.#removed = this.#added = this.#written = null;
+    this.skipped = 0;
+  }
+
+  /** Call it before each write. Returns whether the write belongs into the base. */
+  #writesThrough(key: K, before: unknown, value: unknown): boolean {
+    const lifetime = this.#lifetime;
+    if (lifetime.hasEnded) return placeOfLateWrite(lifetime, !Object.is(before, value)) === 'state';
+    if (lifetime.isGuarded) this.#written = { key, before, previous: this.#written };
+    return false;
+  }
+
+  #baseValue(key: K): unknown {
+    return this.#base.has(key) ? this.#base.get(key) : ABSENT;
   }
 }

@@ -1,14 +1,17 @@
 // The proxies through which a command sees the objects, arrays, maps and sets of its state.
 
+import type { Lifetime } from './kept-views.ts';
 import { type Keyed, Overlay } from './overlay.ts';
 
 /** The property under which a view gives the object that it stands for. */
 export const TARGET: unique symbol = Symbol('target');
+/** The property under which a view gives its ViewHost. */
+export const HOST: unique symbol = Symbol('host');
 
 /** A loop that removes the first key again and again takes quadratic time through an overlay. */
 const SKIPPED_KEYS_MAX = 1_000_000;
 
-export interface ViewHost {
+export interface ViewHost extends Lifetime {
   /** Whether the attempt is void, however it ends. */
   hasGivenUp: boolean;
   /** Converts a value of the state for the command. */
@@ -51,6 +54,7 @@ export class ObjectHandler extends Handler implements ProxyHandler<Fields> {
 
   get(target: Fields, key: Key): unknown {
     if (key === TARGET) return target;
+    if (key === HOST) return this.host;
     const overlay = this.#overlay;
     if (overlay === null) return this.host.view(target[key]);
     return overlay.has(key)
@@ -88,13 +92,14 @@ export class ObjectHandler extends Handler implements ProxyHandler<Fields> {
 
   #overlayOf(target: Fields): Overlay<Key> {
     if (this.#overlay !== null) return this.#overlay;
-    this.#overlay = new Overlay<Key>({
+    const base: Keyed<Key> = {
       has: key => Object.hasOwn(target, key),
       get: key => target[key],
       set: (key, value) => void (target[key] = value),
       delete: key => void delete target[key],
       keys: () => Reflect.ownKeys(target),
-    });
+    };
+    this.#overlay = new Overlay(base, this.host);
     this.host.onCommit(this.#overlay);
     return this.#overlay;
   }
@@ -104,6 +109,7 @@ export class ObjectHandler extends Handler implements ProxyHandler<Fields> {
 export class ArrayHandler extends Handler implements ProxyHandler<unknown[]> {
   get(target: unknown[], key: Key): unknown {
     if (key === TARGET) return target;
+    if (key === HOST) return this.host;
     const value = (target as unknown as Fields)[key];
     return typeof value === 'function'
       ? (this.#method(target, key) ?? value)
@@ -193,12 +199,13 @@ export class CollectionHandler extends Handler implements ProxyHandler<Collectio
 
   constructor(host: ViewHost, target: Collection) {
     super(host);
-    this.#overlay = new Overlay(target instanceof Map ? target : keysOf(target));
+    this.#overlay = new Overlay(target instanceof Map ? target : keysOf(target), host);
     host.onCommit(this.#overlay);
   }
 
   get(target: Collection, key: Key, view: Collection): unknown {
     if (key === TARGET) return target;
+    if (key === HOST) return this.host;
     // A generic helper such as isDeepStrictEqual() asks for the type, and would then take the proxy for an empty object.
     if (key === Symbol.toStringTag || key === 'constructor') this.host.hasGivenUp = true;
     if (key === 'size') return target.size + this.#overlay.growth;

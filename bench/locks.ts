@@ -3,19 +3,12 @@
 //
 //   npm run bench -- locks [--peer redlock-fsync | redlock | postgres | etcd | OTHER/dist/node/index.js]...
 //                    [--rounds 5] [--seconds 1] [--warm-up 18] [--rows rate,latency,handover]
-//                    [--at leader,follower,guest,joined] [--retry-ms 10] [--etcd PROGRAM]
+//                    [--at leader,follower,joined] [--retry-ms 10] [--etcd PROGRAM]
 //
 // With NODE_OPTIONS='--cpu-prof --cpu-prof-dir=DIR' each Node process writes a profile that is named after its process id.
 
 import { parseArgs } from 'node:util';
-import {
-  type Role,
-  startInstances,
-  startJoined,
-  startNodes,
-  THIS_BUILD,
-  workerWith,
-} from './peers/clusters.ts';
+import { type Role, startJoined, startNodes, THIS_BUILD, workerWith } from './peers/clusters.ts';
 import { LOCK_PEERS, type LockPeer } from './peers/locks/peers.ts';
 import { chosen, otherBuild, requireLinux } from './peers/set-up.ts';
 import { Testbed } from './peers/testbed.ts';
@@ -34,7 +27,6 @@ const ROWS = {
 const CALLERS = {
   leader: { role: 'leader', durability: 'fsync', start: startNodes },
   follower: { role: 'follower', durability: 'fsync', start: startNodes },
-  guest: { role: 'guest', durability: 'memory', start: startInstances },
   joined: { role: 'leader', durability: 'PostgreSQL', start: startJoined },
 } satisfies Record<string, { role: Role; durability: string; start: typeof startNodes }>;
 type Caller = keyof typeof CALLERS;
@@ -67,7 +59,6 @@ try {
   for (const side of sides) started.push(await side.start());
   const rounds = await pairedRounds(count, started);
   console.log('\nKontiki, leader and follower: three nodes, fsync before each answer');
-  console.log('Kontiki, guest: five instances, of which three vote; memory only');
   console.log('Kontiki, joined: the leader of three processes of joinCluster() with PostgreSQL');
   for (const [i, name] of values.peer.entries())
     console.log(`\n${name}: ${sides[i]!.description}\n\n${tableOf(name, rounds[i]!)}`);

@@ -11,8 +11,7 @@ import { chosen } from './peers/set-up.ts';
 const PARTS = {
   jobs: 'jobs --peer bullmq --peer joined --rows lateness --rounds 3',
   rest: 'jobs --peer bullmq --peer joined --rows rest --rounds 1 --seconds 30',
-  locks:
-    'locks --peer redlock-fsync --rows rate,latency --at leader,follower,guest,joined --warm-up 12',
+  locks: 'locks --peer redlock-fsync --rows rate,latency --at leader,follower,joined --warm-up 12',
   proposals: 'embedded --peer floor --rows objects,sessions --rounds 4',
   server: 'versus --peer etcd --rows puts,one --rounds 4',
 };

@@ -8,7 +8,7 @@ import type { Testbed } from './testbed.ts';
 import type { Worker } from './worker.ts';
 
 export const THIS_BUILD: string = join(import.meta.dirname, '../../dist/node/index.js');
-export type Role = 'leader' | 'follower' | 'guest';
+export type Role = 'leader' | 'follower';
 
 /** Three nodes with disks. */
 export async function startNodes(testbed: Testbed, library: string): Promise<Worker[]> {
@@ -20,11 +20,11 @@ export async function startNodes(testbed: Testbed, library: string): Promise<Wor
   return Promise.all([1, 2, 3].map(start));
 }
 
-/** Three voters and then a spare keep the state in memory. The fifth instance is a guest. */
+/** Instances without a store, of which three vote. */
 export async function startInstances(
   testbed: Testbed,
   library: string,
-  count = 5,
+  count: number,
 ): Promise<Worker[]> {
   const instances = await addresses(count);
   const start = (address: string) =>
@@ -33,7 +33,6 @@ export async function startInstances(
       instances,
       address,
       voters: 3,
-      stateOnEveryInstance: false,
     });
   return Promise.all(instances.map(start));
 }

@@ -24,10 +24,7 @@ export async function open(options) {
   const store = data => node.schedules.upsert(data.id, { handler: 'job', data, at: data.due });
   return {
     role() {
-      if (node.isLeader) return 'leader';
-      return node.instances.some(({ id, isGuest }) => id === node.id && isGuest)
-        ? 'guest'
-        : 'follower';
+      return node.isLeader ? 'leader' : 'follower';
     },
     lock: name => node.lock(name),
     work: run => void node.schedules.handle('job', ({ data }) => run(data)),

@@ -54,21 +54,21 @@ export interface CheckpointStore extends Pick<BackupStore, 'load'> {
    * stores this one with its `generation` and `index`, and returns true. Otherwise it returns false.
    */
   save(checkpoint: InstanceCheckpoint, options: CheckpointSaveOptions): Promise<boolean>;
-  /** The newest lease record, or null if there is certainly none. A store has both lease methods or neither. */
-  loadLease?(options: StoreCallOptions): Promise<StoredLease | null>;
+  /** The newest lease record, or null if there is certainly none. */
+  loadLease(options: StoreCallOptions): Promise<StoredLease | null>;
   /**
    * Compare-and-set, in one atomic step: if the stored revision is `lease.revision - 1`, where an empty store has 0, it
    * stores this record and returns true. Otherwise it returns false.
    */
-  saveLease?(lease: StoredLease, options: StoreCallOptions): Promise<boolean>;
+  saveLease(lease: StoredLease, options: StoreCallOptions): Promise<boolean>;
   /** Keeps the last state of a cluster that was replaced, for an operator. load() never returns it. */
   saveAside?(checkpoint: InstanceCheckpoint, options: StoreCallOptions): Promise<void>;
   /**
    * The records above this sequence number in order, or only the first few of them; with `'last'`, the last record.
    * Null if the store can't keep a journal; it is then asked again every few seconds. After any other result, null counts
-   * as a failure. A store has all three journal methods or none.
+   * as a failure.
    */
-  loadJournal?(
+  loadJournal(
     after: number | 'last',
     options: StoreCallOptions,
   ): Promise<readonly JournalRecord[] | null>;
@@ -76,10 +76,10 @@ export interface CheckpointStore extends Pick<BackupStore, 'load'> {
    * Compare-and-set, in one atomic step: if the last sequence number is `record.sequence - 1`, where an empty journal has
    * 0, it stores this record durably and returns true. Otherwise it returns false.
    */
-  appendJournal?(record: JournalRecord, options: StoreCallOptions): Promise<boolean>;
+  appendJournal(record: JournalRecord, options: StoreCallOptions): Promise<boolean>;
   /** Deletes the records below this sequence number, but never the last record. */
-  pruneJournal?(before: number, options: StoreCallOptions): Promise<void>;
-  /** Whether load() would return anything. With a journal, the leader asks every few seconds, and saves a missing checkpoint again. */
+  pruneJournal(before: number, options: StoreCallOptions): Promise<void>;
+  /** Whether load() would return anything. The leader asks every few seconds, and saves a missing checkpoint again. */
   hasCheckpoint?(options: StoreCallOptions): Promise<boolean>;
   /**
    * Adds a message to the mailbox with this name, for the calls of standbys. Messages need not be durable. Delete one that
@@ -93,14 +93,11 @@ export interface CheckpointStore extends Pick<BackupStore, 'load'> {
 export interface CheckpointSettings {
   /** postgresStore(pool), backupDirectory(path), or your own. */
   readonly store: CheckpointStore;
-  /**
-   * Needed for the journal. While the store is down, no cluster starts and calls wait, so that a failing store
-   * causes no split brain. A peer connection that is reset, as by a service mesh, counts as refused. A store without a lease needs false. Default true.
-   */
+  /** Has no effect, because the lease and the journal are always required. False is refused. */
   readonly requireLease?: boolean;
   /** The duration of the lease, from 1000 to 600,000. Each lease call of the store must finish within a quarter of it. Default 10,000. */
   readonly leaseMs?: number;
-  /** The interval at which the leader saves a changed state, at least 1000. Default 10,000; with a journal, whenever that has grown by the size of the state. */
+  /** The interval at which the leader saves a changed state, at least 1000. Default: whenever the journal has grown by the size of the state, or after an hour. */
   readonly everyMs?: number;
   /** The time limit for saving or loading one checkpoint. Default 60,000. */
   readonly timeoutMs?: number;
@@ -108,28 +105,16 @@ export interface CheckpointSettings {
 
 export const CHECKPOINT_DEFAULTS = { everyMs: 10_000, timeoutMs: 60_000, leaseMs: 10_000 } as const;
 const EVERY_MS_MIN = 1000;
+const REQUIRED_METHODS = [
+  'loadLease',
+  'saveLease',
+  'loadJournal',
+  'appendJournal',
+  'pruneJournal',
+] as const;
 
-export interface LeaseOptions {
-  readonly durationMs: number;
-  readonly isRequired: boolean;
-  /** The instance writes a journal when it leads. Default false. */
-  readonly hasJournal?: boolean;
-}
-
-/** Undefined unless there is a store with a lease. */
-export function leaseOf(settings: CheckpointSettings | undefined): LeaseOptions | undefined {
-  if (settings?.store.loadLease === undefined) return undefined;
-  const { leaseMs = CHECKPOINT_DEFAULTS.leaseMs, requireLease = false, store } = settings;
-  const durationMs = Math.ceil(leaseMs);
-  return { durationMs, isRequired: requireLease, hasJournal: requireLease && hasJournal(store) };
-}
-
-/**
- * False for a copy of a built-in store that replaces load(), for example to decrypt: the journal would bypass what that
- * does to the state, unless the copy replaces the journal's methods too.
- */
-export function hasJournal({ load, loadJournal }: CheckpointStore): boolean {
-  return loadJournal !== undefined && (builtInLoadOf(loadJournal) ?? load) === load;
+export function leaseMsOf({ leaseMs = CHECKPOINT_DEFAULTS.leaseMs }: CheckpointSettings): number {
+  return Math.ceil(leaseMs);
 }
 
 export function isNewer(a: CheckpointVersion, b: CheckpointVersion): boolean {
@@ -151,37 +136,43 @@ export function checkCheckpointSettings(settings: CheckpointSettings): void {
   if ('save' in settings)
     throw invalid('checkpoint is a store. Pass it as `checkpoint: { store }`.');
   checkNames(settings, ['store', 'requireLease', 'leaseMs', 'everyMs', 'timeoutMs']);
-  const { store, everyMs = EVERY_MS_MIN, timeoutMs = 1 } = settings;
+  checkRequireLease(settings.requireLease);
+  const { store, everyMs = EVERY_MS_MIN, timeoutMs = 1, leaseMs = 1000 } = settings;
   if (typeof store?.save !== 'function' || typeof store.load !== 'function')
-    throw wrongValue('checkpoint.store', store, 'backupDirectory(path), or have save() and load()');
+    throw wrongValue(
+      'checkpoint.store',
+      store,
+      'postgresStore(pool), backupDirectory(path), or a CheckpointStore',
+    );
   const isInterval = everyMs >= EVERY_MS_MIN && Number.isFinite(everyMs);
   checkNumber('checkpoint.everyMs', everyMs, isInterval, `at least ${EVERY_MS_MIN}, and finite`);
   const isTimeout = timeoutMs > 0 && timeoutMs < 2 ** 31;
   checkNumber('checkpoint.timeoutMs', timeoutMs, isTimeout, 'positive, and less than 2^31');
-  checkLease(settings);
-  checkMethods(store, ['loadJournal', 'appendJournal', 'pruneJournal']);
-  checkMethods(store, ['sendMessage', 'takeMessages']);
-}
-
-function checkMethods(store: CheckpointStore, names: readonly (keyof CheckpointStore)[]): void {
-  const present = names.filter(name => typeof store[name] === 'function');
-  if (present.length === names.length || names.every(name => store[name] === undefined)) return;
-  throw invalid(
-    `checkpoint.store must have all of these methods or none: ${names.join('(), ')}().`,
-  );
-}
-
-function checkLease({ store, requireLease = false, leaseMs = 1000 }: CheckpointSettings): void {
-  if (typeof requireLease !== 'boolean')
-    throw wrongValue('checkpoint.requireLease', requireLease, 'true or false');
   const isDuration = leaseMs >= 1000 && leaseMs <= 600_000;
   checkNumber('checkpoint.leaseMs', leaseMs, isDuration, 'from 1000 to 600,000');
-  const methods = [store.loadLease, store.saveLease];
-  if (methods.every(method => typeof method === 'function')) return;
-  if (methods.some(method => method !== undefined))
-    throw invalid('checkpoint.store must have both loadLease() and saveLease(), or neither.');
-  if (requireLease)
+  checkMethods(store);
+}
+
+function checkRequireLease(value: unknown = true): void {
+  if (value === false)
     throw invalid(
-      'checkpoint.requireLease needs a store with loadLease() and saveLease(), such as postgresStore(pool) or backupDirectory(path).',
+      'checkpoint.requireLease: false is no longer supported, because it can lose acknowledged writes. Remove the option. For a rolling upgrade, deploy Kontiki 0.13 without the option first, and then this release: docs/operate/upgrade.md',
     );
+  if (value !== true) throw wrongValue('checkpoint.requireLease', value, 'true');
+}
+
+/** Throws INVALID_OPTION for a store that can't keep the lease and the journal, or that has half of a mailbox. */
+export function checkMethods(store: CheckpointStore): void {
+  const missing = REQUIRED_METHODS.filter(name => typeof store[name] !== 'function');
+  if (missing.length > 0)
+    throw invalid(
+      `checkpoint.store lacks ${missing.join('(), ')}(). Without the lease and the journal, two clusters could run at once, and a crash would lose acknowledged writes. Add the methods: docs/guide/stores.md#a-store-of-your-own`,
+    );
+  if ((builtInLoadOf(store.loadJournal) ?? store.load) !== store.load)
+    throw invalid(
+      'checkpoint.store replaces the load() of a built-in store, for example to decrypt, and the journal would bypass that. Give it its own loadJournal(), appendJournal() and pruneJournal(): docs/guide/stores.md#a-store-of-your-own',
+    );
+  const messages = [store.sendMessage, store.takeMessages];
+  if (messages.some(Boolean) && messages.some(method => typeof method !== 'function'))
+    throw invalid('checkpoint.store must have both sendMessage() and takeMessages(), or neither.');
 }

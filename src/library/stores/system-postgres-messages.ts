@@ -2,7 +2,8 @@
 // transaction runs, such as a dump. So ids grow with the server's time, and a poll reads only the end of the index.
 
 import { randomBytes } from 'node:crypto';
-import { checkMailbox, type JournalMethods, MESSAGE_KEPT_MS } from './common.ts';
+import type { CheckpointStore } from './checkpoint-options.ts';
+import { checkMailbox, MESSAGE_KEPT_MS } from './common.ts';
 import { PAYLOAD } from './system-postgres-batch.ts';
 import { BY_INDEX, DATA, dataOf, type TableAccess } from './system-postgres-journal.ts';
 
@@ -18,7 +19,11 @@ const OVERLAP_US = 10_000_000;
 const SWEEP_MS = 60_000;
 const TAKE_BYTES_MAX = 64 * 1024 * 1024;
 
-export function messageMethods({ prefix, service, run }: TableAccess): JournalMethods {
+export function messageMethods({
+  prefix,
+  service,
+  run,
+}: TableAccess): Pick<CheckpointStore, 'sendMessage' | 'takeMessages'> {
   const table = `${prefix}kontiki_messages`;
   const own = `${table} WHERE service = ${service}`;
   /** For each mailbox, the time of the last message that was taken. */
@@ -58,7 +63,7 @@ function microseconds(time: string): string {
   return `(extract(epoch FROM ${time}) * 1000000)::bigint`;
 }
 
-/** These ids begin with zeros, so the random ids that release 0.6 sends come after them, and every poll reads those. */
+/** An id that sorts by its time. */
 function idAt(us: string, tenHexDigits: string): string {
   return `(lpad(to_hex(${us}), 22, '0') || '${tenHexDigits}')::uuid`;
 }

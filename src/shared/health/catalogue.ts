@@ -343,7 +343,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'critical',
     impact: 'degraded',
     meaning:
-      'Checkpoints fail. Writes since the last one that no journal has are lost if all instances stop.',
+      'Checkpoints fail. The journal keeps all writes, but it grows, and a new cluster takes no writes until it can save one.',
     advice:
       'Check that the store is reachable and has room, and keep the instances running until then. Saving is retried automatically.',
   },

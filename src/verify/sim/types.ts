@@ -86,7 +86,7 @@ export type PastFaultClass = (typeof PAST_FAULT_CLASSES)[number];
  * Fault classes for interchangeable instances. No seed draws them; a plan that names one gets a special kind of run
  * (instances/episodes.ts). With `wrongList`, discovery lags, fails and returns stale answers. With `refusingAddress`,
  * it lists pods that have not started. With `checkpointFault`, the checkpoint store fails or is slow. The last three
- * need a store with a lease (instances/lease-episodes.ts).
+ * need a store (instances/lease-episodes.ts).
  */
 export const INSTANCE_FAULT_CLASSES = [
   'roughStart',

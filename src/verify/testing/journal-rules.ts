@@ -28,7 +28,7 @@ export const JOURNAL_RULES: Readonly<Record<string, Rule>> = {
     same('appendJournal() of record 2 in an empty store', await append(a, record(2)), false);
     for (const n of range(1, RECORDS)) await append(n % 2 ? a : b, record(n));
     for (const before of [5, RECORDS + 5]) {
-      await b.store.pruneJournal!(before, { signal: b.signal });
+      await b.store.pruneJournal(before, { signal: b.signal });
       for (const n of [1, 2, 4, 5, RECORDS - 1, RECORDS, RECORDS + 2])
         same(
           `appendJournal() of record ${n} after ${RECORDS}`,
@@ -60,7 +60,7 @@ export const JOURNAL_RULES: Readonly<Record<string, Rule>> = {
   'an aborted appendJournal() changes nothing': async (a, b) => {
     await rejects(
       'appendJournal()',
-      a.store.appendJournal!(record(1), { signal: AbortSignal.abort() }),
+      a.store.appendJournal(record(1), { signal: AbortSignal.abort() }),
     );
     same('loadJournal(0)', await load(b, 0), []);
   },
@@ -89,12 +89,12 @@ export const MESSAGE_RULES: Readonly<Record<string, Rule>> = {
 };
 
 function append(client: StoreClient, one: JournalRecord): Promise<boolean> {
-  return client.store.appendJournal!(one, { signal: client.signal });
+  return client.store.appendJournal(one, { signal: client.signal });
 }
 
 /** Follows the pages. */
 async function load(client: StoreClient, after: number | 'last'): Promise<[number, string][]> {
-  const page = await client.store.loadJournal!(after, { signal: client.signal });
+  const page = await client.store.loadJournal(after, { signal: client.signal });
   if (page === null) throw new Error('loadJournal() returned null, so the store keeps no journal');
   const last = page.at(-1)?.sequence;
   const goesOn = after !== 'last' && last !== undefined && last > after;

@@ -254,13 +254,11 @@ test('a store whose lease waits for a save is rejected', async () => {
   await expect(checkStore(open)).rejects.toThrow(/independent.*did not finish/);
 });
 
-test('a correct store passes, and one without a lease only if the caller says so', async () => {
+test('a correct store passes, and one without a lease or a journal does not', async () => {
   const open = storesWith(() => ({}));
   await checkStore(open);
-  const plain = (name: string): CheckpointStore => ({
-    save: open(name).save,
-    load: open(name).load,
-  });
-  await checkStore(plain, { lease: false });
-  await expect(checkStore(plain)).rejects.toThrow('lacks loadLease()');
+  const without = (method: string) => (name: string) => ({ ...open(name), [method]: undefined });
+  await expect(checkStore(without('loadLease'))).rejects.toThrow('lacks loadLease()');
+  await expect(checkStore(without('appendJournal'))).rejects.toThrow('lacks appendJournal()');
+  await expect(checkStore(open, { lease: false as never })).rejects.toThrow('Add their methods');
 });

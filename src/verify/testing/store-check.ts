@@ -1,20 +1,20 @@
 // The conformance test for checkpoint stores. store-rules.ts and journal-rules.ts have the rules.
 
-import { checkNames, checkNumber, wrongValue } from '../../core/base/check-options.ts';
+import { checkNames, checkNumber, invalid, wrongValue } from '../../core/base/check-options.ts';
 import { messageOf } from '../../core/base/errors.ts';
-import type { CheckpointStore } from '../../library/stores/checkpoint-options.ts';
+import { type CheckpointStore, checkMethods } from '../../library/stores/checkpoint-options.ts';
 import { JOURNAL_RULES, MESSAGE_RULES } from './journal-rules.ts';
 import { CHECKPOINT_RULES, LEASE_RULES, type Rule, StoreClient } from './store-rules.ts';
 
 export interface CheckStoreOptions {
-  /** False for a store that has only `save` and `load`. Default true. */
+  /** Has no effect, because every store needs the lease. False is refused. */
   readonly lease?: boolean;
   /** The time limit for each rule. Default 60,000. */
   readonly timeoutMs?: number;
 }
 
 /**
- * Tests a checkpoint store, and rejects with the first rule that it breaks. The journal and the messages are tested
+ * Tests a checkpoint store, and rejects with the first rule that it breaks. The messages are tested
  * if the store has their methods.
  * @param open Returns a new store object. Objects of the same name share their data, and a new name starts empty.
  */
@@ -24,9 +24,12 @@ export async function checkStore(
 ): Promise<void> {
   if (typeof open !== 'function')
     throw wrongValue('open', open, 'a function that returns the store for a name');
+  if ((options as { lease?: unknown } | null)?.lease === false)
+    throw invalid(
+      'checkStore() no longer takes lease: false, because every store needs the lease and the journal. Add their methods, and remove the option: docs/guide/stores.md#a-store-of-your-own',
+    );
   checkNames(options, ['lease', 'timeoutMs']);
-  const { lease = true, timeoutMs = 60_000 } = options;
-  if (typeof lease !== 'boolean') throw wrongValue('lease', lease, 'true or false');
+  const { timeoutMs = 60_000 } = options;
   checkNumber(
     'timeoutMs',
     timeoutMs,
@@ -35,13 +38,17 @@ export async function checkStore(
   );
   const attempt = async (rule: Rule, signal: AbortSignal): Promise<void> => {
     const name = `check_${crypto.randomUUID().replaceAll('-', '')}`;
-    const client = async (): Promise<StoreClient> => new StoreClient(await open(name), signal);
+    const client = async (): Promise<StoreClient> => {
+      const store = await open(name);
+      checkMethods(store);
+      return new StoreClient(store, signal);
+    };
     await rule(await client(), await client());
   };
   const rules = {
     ...CHECKPOINT_RULES,
-    ...(lease && LEASE_RULES),
-    ...ifPresent('loadJournal', JOURNAL_RULES),
+    ...LEASE_RULES,
+    ...JOURNAL_RULES,
     ...ifPresent('sendMessage', MESSAGE_RULES),
   };
   for (const [text, rule] of Object.entries(rules))

@@ -41,11 +41,11 @@ export class StoreClient {
   }
 
   async saveLease(lease: StoredLease): Promise<boolean> {
-    return this.store.saveLease!(lease, { signal: this.signal });
+    return this.store.saveLease(lease, { signal: this.signal });
   }
 
   async loadLease(): Promise<StoredLease | null> {
-    const lease = await this.store.loadLease!({ signal: this.signal });
+    const lease = await this.store.loadLease({ signal: this.signal });
     return lease && { revision: lease.revision, value: lease.value };
   }
 }
@@ -115,8 +115,6 @@ export const CHECKPOINT_RULES: Readonly<Record<string, Rule>> = {
 
 export const LEASE_RULES: Readonly<Record<string, Rule>> = {
   'loadLease() returns null or the saved record': async (a, b) => {
-    if (a.store.loadLease === undefined || a.store.saveLease === undefined)
-      throw new Error('it lacks loadLease() or saveLease(). Add both, or pass { lease: false }');
     same('loadLease() of an empty store', await b.loadLease(), null);
     const values = [JSON.stringify({ z: `'"\\$1 é 锁 🔒`, a: 'x'.repeat(4000) }), '{"a": 1.0}'];
     for (const [i, value] of values.entries()) {

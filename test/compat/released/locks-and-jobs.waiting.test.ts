@@ -120,7 +120,7 @@ describe.skipIf(!hasHistory())('the last release and today', { timeout: 240_000 
     await service.work();
   });
 
-  test('instances do the same with a guest, and an older client still works after the upgrade', async () => {
+  test('instances do the same with learners, and an older client still works after the upgrade', async () => {
     const instances = await addresses(5);
     const service = new Service();
     const start = (id: number, release: Release) =>

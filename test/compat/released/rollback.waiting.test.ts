@@ -123,12 +123,12 @@ describe('from the last release', { timeout: 600_000 }, () => {
   });
 
   if (IS_PROOF)
-    test('seven instances without a store, guests among them, keep their state', async () => {
+    test('seven instances without a store keep their state', async () => {
       await using service = await Service.of(7, await instanceStarter(7));
       await service.updateRollBackAndFinish();
     });
 
-  // In CI, instance-defaults.waiting.test.ts rolls such instances back.
+  // In CI, instances.waiting.test.ts rolls such instances back.
   if (IS_PROOF)
     test('instances with a store keep their state', async () => {
       await using service = await Service.of(3, await instanceStarter(3, 'shared'));

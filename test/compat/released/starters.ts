@@ -54,10 +54,9 @@ export async function instanceStarter(
       ...extra,
       instances: store === 'isolated' ? [addresses[i]!] : addresses,
       address: addresses[i]!,
-      stateOnEveryInstance: false,
       ...(store !== 'none' && {
         anyReplicaCount: true,
-        checkpoint: { store: release.backupDirectory(directory), requireLease: true },
+        checkpoint: { store: release.backupDirectory(directory) },
       }),
       machine: new Counter(),
       transport: release.tcpTransport(),

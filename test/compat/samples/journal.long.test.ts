@@ -21,7 +21,7 @@ test('a store with a journal of format 1 opens whole', async () => {
       commands: { deposit: (state, { cents }: { cents: number }) => (state.cents += cents) },
     }),
     transport: tcpTransport(),
-    checkpoint: { store: backupDirectory(sample.directory), requireLease: true },
+    checkpoint: { store: backupDirectory(sample.directory) },
   });
   await node.ready;
   expect(await node.propose({ type: 'deposit', cents: 5 }, { key: 'first' })).toBe(5);

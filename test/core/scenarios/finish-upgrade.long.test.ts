@@ -45,25 +45,22 @@ describe('nodes with fixed ids', () => {
 });
 
 describe('instances', () => {
-  test('bootstrap in the newest format, which guests report too', async () => {
+  test('bootstrap in the newest format, which lasts report too', async () => {
     const service = new Service();
     const nodes = await service.start(6, { voters: 3 });
     expect(formatsOf(nodes)).toEqual([WIRE_VERSION]);
   });
 
-  test('keep the previous format until the last guest with the option has left', async () => {
+  test('keep the previous format until the last instance with the option has left', async () => {
     const service = new Service();
     const first = await service.start(3, { voters: 3, ...HOLD });
     const later = await service.start(4, { voters: 3 });
     for (const node of first.slice(1)) await service.done(node.close());
-    // An instance that asks for the state holds it, so that the cluster needs no further holder later.
-    await service.done(Promise.all(later.map(node => node.read(sum => sum.value))));
-    const [guest] = await service.start(1, { voters: 3, ...HOLD });
+    const [last] = await service.start(1, { voters: 3, ...HOLD });
     await service.done(first[0].close());
     await service.clock.advance(LONG_MS);
-    expect(guest.instances.find(({ id }) => id === guest.id)?.isGuest).toBe(true);
-    expect(formatsOf([...later, guest])).toEqual([FORMATS_MIN]);
-    await service.done(guest.close());
+    expect(formatsOf([...later, last])).toEqual([FORMATS_MIN]);
+    await service.done(last.close());
     await service.clock.until(() => formatsOf(later).join() === `${WIRE_VERSION}`, LONG_MS);
   });
 });

@@ -38,7 +38,6 @@ const NODE_FIELDS: Record<string, string | null> = {
   lastChangeIndex: 'NodeTables',
   onShared: null,
   sharedIndex: null,
-  runEndedIndex: null,
   lastWriteIndex: null,
 };
 

@@ -437,7 +437,7 @@ describe('if both sides have answered callers', () => {
 test('a leader that is outvoted as it leaves does not leave its state in the store', async () => {
   const s = new Shops();
   const first = await s.add({ ...shop(), compareMs: 60_000 });
-  const checkpoint = { store: s.store.connect(), requireLease: true, everyMs: 100 };
+  const checkpoint = { store: s.store.connect(), everyMs: 100 };
   const leaving = await s.add({ ...shop({ fee: 10 }), checkpoint, compareMs: 60_000 });
   const third = await s.add();
   // The next leader has saved a checkpoint before, so that none is due.
@@ -454,8 +454,13 @@ test('a leader that is outvoted as it leaves does not leave its state in the sto
   await s.done(first.repair({ keep: first.id }));
   await s.pay(first);
   await s.clock.advance(1000);
-  // A voter that has lately renewed the lease for its leader saves once more as it stops.
-  const saves = vi.spyOn(InstanceCore.prototype, 'savesForLeader', 'get').mockReturnValue(true);
+  // An instance that has not learned of its removal saves once more as it stops.
+  const { ready } = InstanceCore.prototype;
+  const saves = vi.spyOn(InstanceCore.prototype, 'ready').mockImplementation(function (
+    this: InstanceCore,
+  ) {
+    return ready.call(this).map(one => (one.kind === 'left' ? { ...one, isRemoved: false } : one));
+  });
   await s.done(leaving.close()).finally(() => saves.mockRestore());
   await s.clock.advance(2000);
   await s.done(Promise.all([first.kill(), third.kill()]));

@@ -55,12 +55,6 @@ async function untilSnapshot({ clock }: Service, node: Node): Promise<void> {
   while (node.driver.appliedIndex === 0) await clock.advance(1);
 }
 
-test('a guest that has written nothing shows no state from before it came', async () => {
-  const { service } = await withPast(4);
-  const [guest] = await service.start(1, THREE);
-  expect(await shownBy(service, guest)).toEqual([7]);
-});
-
 test('a newcomer that is not ready shows no past, in localRead() or to a watch', async () => {
   const { service } = await withPast(3);
   const node = await service.done(service.open(THREE));
@@ -105,11 +99,11 @@ test('localRead() works after a read that the leader took before it had committe
   const service = new Service();
   const keepers = await service.start(4, THREE);
   await service.done(keepers[0].propose(7));
-  const [guest] = await service.start(1, THREE);
   service.delayMs = 1;
   const leader = keepers.find(node => node.isLeader)!;
   for (const { id } of keepers) service.network.stall(leader.id, id, 'messages');
-  const shown = guest.read(() => null).then(() => guest.localRead(({ value }) => value));
+  const added = await service.done(service.open(THREE));
+  const shown = added.read(() => null).then(() => added.localRead(({ value }) => value));
   await service.clock.advance(500);
   for (const { id } of keepers) service.network.resume(leader.id, id, 'messages');
   expect(await service.done(shown)).toBe(7);
@@ -137,11 +131,11 @@ test('onYield() gets every whole state, and no part of one', async () => {
   const options = { ...THREE, instances: side(1), onYield };
   const [younger] = await service.start(4, options);
   await service.done(younger.propose(7));
-  const [guest] = await service.start(1, options);
   service.delayMs = 5;
-  expect(() => guest.localRead(() => 0)).toThrow('fetching');
-  await untilSnapshot(service, guest);
-  service.network.stall(guest.leader, guest.id, 'messages');
+  const added = await service.done(service.open(options));
+  expect(() => added.localRead(() => 0)).toThrow('fetching');
+  await untilSnapshot(service, added);
+  service.network.stall(younger.leader, added.id, 'messages');
   isApart = false;
   await service.clock.until(() => older.instances.length === 6);
   expect(states).toEqual([7, 7, 7, 7]);

@@ -47,6 +47,30 @@ describe('a client', () => {
     await expect(client.propose(1)).rejects.toMatchObject({ code: 'STOPPED' });
   });
 
+  test('sees who holds a lock after it has missed an update', async () => {
+    const { service, members, client } = await start();
+    await service.done(client.ready);
+    service.network.isolate(client.id);
+    await service.done(members[0].lock('a'));
+    await service.clock.advance(500);
+    service.network.healAll();
+    await expect(service.done(client.lock('a', { waitMs: 0 }))).rejects.toMatchObject({
+      code: 'LOCK_HELD',
+    });
+  });
+
+  test('tells sent calls from unsent ones when it is cut off', async () => {
+    const { service, client } = await start();
+    await service.done(client.ready);
+    const sent = client.propose(0);
+    service.network.isolate(client.id);
+    await expect(service.done(sent)).rejects.toMatchObject({ outcome: 'unknown' });
+    await expect(service.done(client.propose(1))).rejects.toMatchObject({
+      code: 'NO_LEADER',
+      outcome: 'not-applied',
+    });
+  });
+
   test('reads, writes and watches maps', async () => {
     const { service, members, client } = await start();
     const map = client.map('m');
@@ -197,7 +221,7 @@ describe('a client of a cluster with a lease', () => {
     const service = new LeasedService();
     const [holder] = await service.cluster(1);
     const store = service.store.connect();
-    const client = await service.client({ checkpoint: { store, requireLease: true } });
+    const client = await service.client({ checkpoint: { store } });
     await service.done(client.ready);
     holder.store.fault = 'down';
     await service.clock.until(() => !holder.health().isReady, 60_000);
@@ -209,13 +233,14 @@ describe('a client of a cluster with a lease', () => {
     expect(store.calls).toBe(0);
   });
 
-  test('gets a lock only once its TTL is recorded, and waits out that TTL after a takeover', async () => {
+  test('gets a lock only once its TTL is recorded, and waits out that TTL after a takeover without a journal', async () => {
     const service = new LeasedService();
     const [holder] = await service.cluster(1);
     const client = await service.client();
     await service.done(client.lock('a', { ttlMs: 40_000, waitMs: 0 }));
     expect(service.store.record.lockTtlMs).toBeGreaterThanOrEqual(40_000);
     await service.done(holder.kill());
+    service.store.dropJournalFromLease();
     await service.cluster(1);
     await expect(service.done(client.lock('b', { waitMs: 2000 }))).rejects.toThrow(
       /has taken over/,

@@ -20,7 +20,7 @@ await pause((MINUTES * 60 - SECONDS) * 1000);
 const before = process.cpuUsage();
 await pause(SECONDS * 1000);
 const { user, system } = process.cpuUsage(before);
-const { votes, isGuest } = node?.instances.find(({ id }) => id === node.id) ?? {};
+const { votes } = node?.instances.find(({ id }) => id === node.id) ?? {};
 const percentOfCore = Number(((user + system) / SECONDS / 1e4).toFixed(2));
 // The resident size includes pages of Node.js itself, which all processes share.
 const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
@@ -28,7 +28,6 @@ const privateMB = Math.round(Number(/RssAnon:\s*(\d+)/.exec(status)?.[1]) * 1024
 console.log(
   JSON.stringify({
     votes,
-    isGuest,
     leads: node?.isLeader,
     percentOfCore,
     privateMB,

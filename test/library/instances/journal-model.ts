@@ -3,7 +3,7 @@
 // may fail before or after it takes effect, or arrive at any later time.
 //
 // The model assumes nothing of the lease but its compare-and-set: a candidate may take it at any moment. lease-model.ts
-// covers the permission to read. A leader of release 0.12 may continue through an outage; those writes may be lost, and no others.
+// covers the permission to read. A leader without a store, as while a cluster gains one, commits ahead of the journal; those writes may be lost, and no others.
 
 import { EMPTY_HEAD, type RecordHeader } from '../../../src/library/instances/journal/record.ts';
 import {
@@ -17,7 +17,7 @@ export interface Bounds {
   readonly instances: 1 | 2 | 3;
   readonly clusters: number;
   readonly writes: number;
-  /** Failed appends, outages, further checkpoints, prunings and changes of the leader, together. */
+  /** Failed appends, commits without the store, further checkpoints, prunings and changes of the leader, together. */
   readonly faults: number;
 }
 
@@ -54,7 +54,7 @@ interface World {
   journal: RecordHeader[];
   late: RecordHeader | null;
   actors: Actor[];
-  /** The writes that were acknowledged outside an outage. */
+  /** The writes that were acknowledged with the journal. */
   safe: State;
   writes: number;
   faults: number;
@@ -220,7 +220,7 @@ function leaderSteps(world: World, leader: Leader, i: number, bounds: Bounds): S
   if (mayFail && bounds.instances > 1 && cluster.commitIndex < cluster.quorumIndex) {
     steps.push(
       failing(
-        'continues through an outage',
+        'commits without the store',
         (_, __, c) => void (c.compacted = c.commitIndex = c.quorumIndex),
       ),
     );

@@ -124,7 +124,7 @@ describe('J2: the fence', () => {
     const { appendJournal } = old.store;
     const late: (() => void)[] = [];
     old.store.appendJournal = (...args) =>
-      new Promise(done => late.push(() => done(appendJournal!(...args))));
+      new Promise(done => late.push(() => done(appendJournal(...args))));
     const write = old.propose(1, { timeoutMs: 60_000 });
     write.catch(() => {});
     await service.clock.advance(100);
@@ -449,7 +449,7 @@ describe('J5: the time of a takeover', () => {
     // The save has begun when the writer learns that it needs one.
     const { loadJournal } = next.store;
     next.store.loadJournal = (...args) =>
-      new Promise(done => service.clock.after(20, () => done(loadJournal!(...args))));
+      new Promise(done => service.clock.after(20, () => done(loadJournal(...args))));
     await service.done(next.propose(1, { timeoutMs: 20_000 }));
     expect(next.metrics().checkpoints).toBe(1);
   });
@@ -631,12 +631,12 @@ describe('J7: silent instances', () => {
   });
 });
 
-describe('stores and clusters without a journal', () => {
+describe('a store without a journal', () => {
   test('no cluster starts until the store can create the journal', async () => {
     const service = new JournaledService();
     const store = service.store.connect();
     service.store.journal = null;
-    const [node] = await service.group(1, { checkpoint: { store, requireLease: true } });
+    const [node] = await service.group(1, { checkpoint: { store } });
     await service.clock.advance(15_000);
     expect(node.health().problem).toContain("can't create its journal");
     expect(node.health().verdict).toBe('unavailable');
@@ -646,29 +646,49 @@ describe('stores and clusters without a journal', () => {
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
   });
 
-  test('an instance that cannot read the journal takes over only after an orderly stop', async () => {
+  test('an instance that cannot read the journal does not take over', async () => {
     const service = new JournaledService();
-    const { loadJournal, appendJournal, pruneJournal, ...store } = service.store.connect();
     const [first] = await service.cluster(1);
     await service.done(first.propose(1));
     await killAll(service, [first]);
-    const [blind] = await service.group(1, { checkpoint: { store, requireLease: true } });
+    const [blind] = await service.group(1);
+    const { loadJournal } = blind.store;
+    blind.store.loadJournal = async () => null;
     await service.clock.advance(40_000);
-    expect(blind.health().problem).toContain("which this instance can't read");
-    const [second] = await service.cluster(1);
-    await service.done(second.close());
+    expect(blind.health()).toMatchObject({
+      isReady: false,
+      problem: expect.stringContaining("can't read it"),
+    });
+    blind.store.loadJournal = loadJournal;
     await service.done(blind.ready);
     expect(await service.sumOn(blind)).toBe(1);
   });
 
-  test('an instance without requireLease starts from the journal too', async () => {
+  test('a rolling update that adds the store waits until that has a journal', async () => {
+    const service = new JournaledService();
+    const old = await service.cluster(3, { checkpoint: undefined as never });
+    await service.done(old[0].propose(1));
+    service.store.journal = null;
+    const [added] = await service.group(1, {}, old[0].list);
+    await service.clock.advance(20_000);
+    expect(added.health().problem).toContain("can't create its journal");
+    expect([added.health().isReady, old[0].instances.length]).toEqual([false, 3]);
+    service.store.journal = service.journal;
+    await service.done(added.ready);
+    for (const node of old) await service.done(node.close());
+    await service.done(added.propose(2));
+    await killAll(service, [added]);
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
+  });
+
+  test('a leader that has never seen the journal commits nothing', async () => {
     const service = new JournaledService();
     const [first] = await service.cluster(1);
-    await service.done(first.propose(1));
-    await killAll(service, [first]);
-    const [next] = await service.cluster(1, { checkpoint: { store: service.store.connect() } });
-    expect(await service.done(next.propose(1))).toBe(2);
-    await service.done(next.close());
-    expect(await service.sumOn((await service.cluster(1))[0])).toBe(2);
+    const store = { ...service.store.connect(), loadJournal: async () => null };
+    const [blind] = await service.cluster(1, { checkpoint: { store } }, first.list);
+    void first.close();
+    await service.clock.until(() => blind.isLeader);
+    await expect(service.done(blind.propose(1))).rejects.toThrow("can't read it");
+    expect(blind.localRead(({ value }) => value)).toBe(0);
   });
 });

@@ -10,7 +10,7 @@ test.each([1, 2, 3])('without a store, the last instance waits for it: seed %i',
     seed,
     plan: { ...NAMED_PLANS['instances']!('core'), durationMs: 0 },
   });
-  const parts = { checkpoints: null, lease: null, hasMesh: false, anyReplicaCount: true };
+  const parts = { checkpoints: null, hasMesh: false, anyReplicaCount: true };
   const platform = createPlatform({ seed }, plan, parts);
   const old = platform.start(3);
   await platform.settle();

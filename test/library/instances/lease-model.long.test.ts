@@ -6,7 +6,7 @@ import { explore } from './lease-model.ts';
 const writesMax = IS_PROOF ? 5 : 4;
 
 test.each([0, 1, 2] as const)(
-  'no schedule gives two clusters or two lock holders, starting with %i of three instances in a cluster',
+  'without a complete journal, no schedule gives two clusters or two lock holders, starting with %i of three instances in a cluster',
   members => expect(explore({ members, writesMax }).clusters).toBeGreaterThanOrEqual(2),
   600_000,
 );

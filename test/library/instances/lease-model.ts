@@ -1,24 +1,21 @@
 // Explores every schedule of three instances and a store, with the production rules of the lease, up to a number of
-// writes to the store. Time passes in steps of one lease duration, between any two other steps. So any call, answer or
+// writes to the store. Time passes in steps of the time for which an instance relies on a renewal, between any two other steps. So any call, answer or
 // message may be delayed for any time, and an instance that takes no more steps has crashed. A save may take effect and
 // report an error. Instances give up, start clusters, leave them, and stop as their last voter.
 //
 // A load and the save that follows it are one step. That loses no case: if another write came in between, the
 // compare-and-set would make the save do nothing, and a load alone gives no permission.
 //
-// With a journal, every crash seems evident, so each takeover is as early as the rules allow. A step is then the time for
-// which an instance relies on a renewal, and journal-model.ts covers writes and locks.
+// Every crash seems evident, so each takeover is as early as the rules allow, and journal-model.ts covers writes and locks.
+// Without `hasJournal`, no record shows a complete journal, as while a cluster gains its store. A holder may then rely on a
+// renewal for the whole duration, and its successor knows none of its locks.
 //
-// The model leaves out `requireLease: false`, clock drift, tokens, and the
+// The model leaves out clock drift, tokens, and the
 // lowering of recorded TTLs. The simulator and lease.long.test.ts cover those.
 
 import { LeaseCore } from '../../../src/library/instances/lease/core.ts';
-import type {
-  LeaseAnswer,
-  LeaseRole,
-  LeaseSettings,
-} from '../../../src/library/instances/lease/io.ts';
-import { journalTimes, type Member } from '../../../src/library/instances/lease/io.ts';
+import type { LeaseAnswer, LeaseRole } from '../../../src/library/instances/lease/io.ts';
+import { leaseTimes, type Member } from '../../../src/library/instances/lease/io.ts';
 import type { Holder } from '../../../src/library/instances/lease/record.ts';
 import { type LeaseRecord, NO_LEASE } from '../../../src/library/instances/lease/record.ts';
 import {
@@ -43,11 +40,11 @@ const TIMES = {
   gapMs: 1e9,
 };
 /** The holder of a lease with this duration relies on a renewal for one step. */
-const JOURNAL_DURATION = 1 / journalTimes(1).freshMs;
+const JOURNAL_DURATION = 1 / leaseTimes(1).freshMs;
 const JOURNAL_TIMES = {
   ...TIMES,
   durationMs: JOURNAL_DURATION,
-  freshMs: journalTimes(JOURNAL_DURATION).freshMs,
+  freshMs: leaseTimes(JOURNAL_DURATION).freshMs,
 };
 const HOLDERS: readonly Holder[] = [{ id: 0, address: '' }];
 /** Revisions only matter as equal or not: an instance has last seen 1, and a changed store shows 3. */
@@ -180,7 +177,7 @@ class Model {
     const actors = [1, 2, 3].slice(0, instances).map(id => {
       const state = {
         ...initialState(),
-        role: id <= members ? this.#member(1, id) : candidate(id),
+        role: id <= members ? member(1, id) : candidate(id),
       };
       return this.#actors.add({ id, hasJournal, state, isBehind: true, answer: null });
     });
@@ -243,7 +240,11 @@ class Model {
     const actors = world.actors.map(one =>
       one === own ? loaded : this.#after(one, 'behind', actor => void (actor.isBehind = true)),
     );
-    steps.push([`${i + 1} saves`, { ...world, actors, record: this.#records.add(record) }, true]);
+    steps.push([
+      `${i + 1} saves`,
+      { ...world, actors, record: this.#records.add(this.#stored(record)) },
+      true,
+    ]);
   }
 
   #roleSteps(world: World, i: number, add: Add): void {
@@ -270,11 +271,10 @@ class Model {
       if (role.start === null && view.mayPropose)
         become(
           `plans ${planned}`,
-          { ...role, start: { cluster: planned, firstIndex: planned, holders: this.#holders } },
+          { ...role, start: { cluster: planned, firstIndex: planned, holders: HOLDERS } },
           { planned },
         );
-      if (role.start !== null && view.mayStart)
-        become('starts', this.#member(role.start.cluster, id));
+      if (role.start !== null && view.mayStart) become('starts', member(role.start.cluster, id));
     }
     if (role.kind !== 'member') return;
     const peer = world.actors.find(
@@ -297,12 +297,8 @@ class Model {
       add('asks', actor => void (actor.answer = this.#answerOf(peer)), {}, -1 - peer);
   }
 
-  get #holders(): readonly Holder[] | undefined {
-    return this.#hasJournal ? HOLDERS : undefined;
-  }
-
-  #member(cluster: number, id: number): LeaseRole {
-    return { ...member(cluster, id), holders: this.#holders };
+  #stored(record: LeaseRecord): LeaseRecord {
+    return this.#hasJournal ? record : { ...record, journal: undefined, holders: undefined };
   }
 
   #answerOf(peer: number): LeaseAnswer {
@@ -338,21 +334,8 @@ type Change = (actor: Actor, core: LeaseCore) => void;
 type Add = (name: string, change: Change, more?: Partial<World>, key?: string | number) => void;
 
 function coreOf({ id, hasJournal, state }: Actor): LeaseCore {
-  const settings: LeaseSettings = {
-    ...TIMES,
-    id,
-    service: '',
-    host: '',
-    address: '',
-    machine: '',
-    isRequired: true,
-  };
-  const withJournal = {
-    durationMs: JOURNAL_DURATION,
-    freshMs: JOURNAL_DURATION,
-    withJournal: JOURNAL_TIMES,
-  };
-  return new LeaseCore({ ...settings, ...(hasJournal && withJournal) }, state);
+  const names = { id, service: '', host: '', address: '', machine: '' };
+  return new LeaseCore({ ...(hasJournal ? JOURNAL_TIMES : TIMES), ...names }, state);
 }
 
 function candidate(id: number): LeaseRole {
@@ -367,6 +350,7 @@ function member(cluster: number, id: number): Member {
     cluster,
     firstIndex: cluster,
     ...peers,
+    holders: HOLDERS,
     token: 0,
     lockTtlMs: id === 1 ? LONG_TTL : 0,
   };
@@ -392,14 +376,12 @@ function normalize(actor: Actor): void {
   Object.assign(state, {
     nextCallAt: LONG_AGO,
     failure: null,
-    failedAt: LONG_AGO,
     replaced: [],
     mustRelease: true,
   });
   Object.assign(tenure, {
     askedAt: LONG_AGO,
     renewedAt: LONG_AGO,
-    steppedInAt: LONG_AGO,
     isHolderAlive: false,
   });
   if (tenure.freshUntil <= 0) Object.assign(tenure, { freshUntil: LONG_AGO, grantTtlMs: 0 });

@@ -4,8 +4,9 @@ import { describe, expect, test } from 'vitest';
 import { memoryTransport } from '../../../src/library/entry/index.ts';
 import { isHeld } from '../../../src/shared/coordination/locks/lock.ts';
 import { LeasedService, type Replica } from './leased-service.ts';
-import { Store, StoreWithLease } from './memory-store.ts';
+import { Store } from './memory-store.ts';
 
+const NO_STORE = { checkpoint: undefined as never };
 const FOREVER = { waitMs: Number.POSITIVE_INFINITY };
 
 /** Writes on every node for a while, and fails if a write is held up. */
@@ -17,43 +18,41 @@ async function expectWorking(service: LeasedService, nodes: Replica[], ms: numbe
 }
 
 describe('rule 1: renewal and release', () => {
-  test.each([true, false])(
-    'isolated replicas run each job once (requireLease: %s)',
-    async requireLease => {
-      const service = new LeasedService({ requireLease });
-      const nodes = (await Promise.all([1, 2, 3].map(() => service.group(1)))).flat();
-      const dues: number[] = [];
-      const every = { cron: '* * * * * *', missed: 'run-all', drainMs: 1000 } as const;
-      for (const node of nodes) node.schedule('job', every, run => void dues.push(+run.due));
-      await service.clock.advance(30_000);
-      const [holder, ...others] = nodes.toSorted((a, b) => b.cluster - a.cluster);
-      for (const standby of others) {
-        expect(standby.health().problem).toMatch(
-          `is a standby. It can't reach the cluster of ${holder!.name}`,
-        );
-        const calls = [
-          standby.propose(1),
-          standby.map('m').get('k'),
-          standby.lock('a', { waitMs: 0 }),
-        ];
-        expect(await service.msFor(Promise.allSettled(calls))).toBeLessThan(500);
-        for (const call of calls)
-          await expect(call).rejects.toMatchObject({
-            code: 'NO_LEADER',
-            outcome: 'not-applied',
-            message: expect.stringContaining('standby'),
-          });
-      }
-      await service.done(holder!.close());
-      expect(await service.msFor(Promise.race(others.map(({ ready }) => ready)))).toBeLessThan(
-        2000,
+  test('isolated replicas without mailboxes run each job once', async () => {
+    const service = new LeasedService();
+    const { sendMessage, takeMessages, ...store } = service.store.connect();
+    const nodes = (
+      await Promise.all([1, 2, 3].map(() => service.group(1, { checkpoint: { store } })))
+    ).flat();
+    const dues: number[] = [];
+    const every = { cron: '* * * * * *', missed: 'run-all', drainMs: 1000 } as const;
+    for (const node of nodes) node.schedule('job', every, run => void dues.push(+run.due));
+    await service.clock.advance(30_000);
+    const [holder, ...others] = nodes.toSorted((a, b) => b.cluster - a.cluster);
+    for (const standby of others) {
+      expect(standby.health().problem).toMatch(
+        `is a standby. It can't reach the cluster of ${holder!.name}`,
       );
-      await service.clock.advance(5000);
-      expect(dues.length).toBeGreaterThan(30);
-      expect(dues).toEqual(dues.map((_, i) => dues[0]! + 1000 * i));
-      expect(service.errors).toEqual([]);
-    },
-  );
+      const calls = [
+        standby.propose(1),
+        standby.map('m').get('k'),
+        standby.lock('a', { waitMs: 0 }),
+      ];
+      expect(await service.msFor(Promise.allSettled(calls))).toBeLessThan(500);
+      for (const call of calls)
+        await expect(call).rejects.toMatchObject({
+          code: 'NO_LEADER',
+          outcome: 'not-applied',
+          message: expect.stringContaining('standby'),
+        });
+    }
+    await service.done(holder!.close());
+    expect(await service.msFor(Promise.race(others.map(({ ready }) => ready)))).toBeLessThan(2000);
+    await service.clock.advance(5000);
+    expect(dues.length).toBeGreaterThan(30);
+    expect(dues).toEqual(dues.map((_, i) => dues[0]! + 1000 * i));
+    expect(service.errors).toEqual([]);
+  });
 
   test.each(['down', 'hanging'] as const)(
     'another voter renews if the store is %s for the leader',
@@ -62,16 +61,17 @@ describe('rule 1: renewal and release', () => {
       const nodes = await service.cluster(3);
       const [standby] = await service.group(1);
       nodes[0].store.fault = nodes[1].store.fault = fault;
+      await service.clock.advance(15_000);
       await expectWorking(service, nodes, 40_000);
-      expect(standby.cluster).toBe(0);
-      expect(nodes[0].health().alarms?.join()).toContain("can't renew the lease");
+      expect([standby.cluster, nodes[2].isLeader]).toEqual([0, true]);
+      expect(service.errors.join()).toContain("can't renew the lease");
     },
   );
 
-  test('only the leader calls the store, and guests learn of its renewals', async () => {
+  test('only the leader calls the store, and the others learn of its renewals', async () => {
     const service = new LeasedService();
     const [, ...others] = await service.cluster(6, { voters: 3 });
-    expect(others[0].instances.some(({ isGuest }) => isGuest)).toBe(true);
+    for (const { store } of others) store.calls = 0;
     await expectWorking(service, others, 25_000);
     expect(others.map(({ store }) => store.calls)).toEqual([0, 0, 0, 0, 0]);
   });
@@ -92,6 +92,7 @@ describe('rule 1: renewal and release', () => {
     const [second] = await service.group(1);
     await service.done(first.ready);
     expect(second.health().problem).toContain('standby');
+    expect(service.store.record.replaced).toEqual([]);
   });
 
   test.each([1, 2, 3, 7])(
@@ -132,12 +133,14 @@ describe('rule 1: renewal and release', () => {
 });
 
 describe('rule 2: takeover', () => {
-  test('the newest state wins, even if its candidate comes later', async () => {
-    const service = new LeasedService({ requireLease: true, everyMs: 600_000 });
-    const [leader, survivor] = await service.cluster(2);
+  test('without a complete journal the newest state wins, even if its candidate comes later', async () => {
+    const service = new LeasedService();
+    const [leader] = await service.cluster(1, NO_STORE);
+    const [survivor] = await service.cluster(1, {}, leader.list);
     const [standby] = await service.group(1);
     await service.clock.advance(5000);
     await service.done(survivor.propose(7));
+    expect(service.store.record.journal).toBe(0);
     survivor.store.fault = 'down';
     await service.done(leader.kill());
     await service.clock.advance(9000);
@@ -152,11 +155,11 @@ describe('rule 2: takeover', () => {
     const service = new LeasedService();
     await service.done((await service.cluster(1))[0].kill());
     const [next] = await service.group(1);
-    await service.clock.advance(11_000);
+    await service.clock.advance(3000);
     service.store.fault = 'down';
     await service.clock.advance(1500);
     service.store.fault = null;
-    expect(await service.msFor(next.ready)).toBeGreaterThanOrEqual(12_000);
+    expect(await service.msFor(next.ready)).toBeGreaterThanOrEqual(3600);
   });
 
   test('a listed peer that is silent blocks a bootstrap although the lease is free', async () => {
@@ -249,24 +252,6 @@ describe('rule 3: a failing store', () => {
     expect(standby.cluster).toBe(0);
   });
 
-  test.each([...FAULTS, 'slow to confirm'] as const)(
-    'without requireLease, a store that is %s stops nothing',
-    async fault => {
-      const service = new LeasedService({});
-      const [leader, survivor] = await service.cluster(2);
-      await service.done(survivor.propose(3));
-      service.store.fault = fault;
-      await expectWorking(service, [leader, survivor], 15_000);
-      await service.done(leader.kill());
-      await service.clock.advance(40_000);
-      await expectWorking(service, [survivor], 15_000);
-      service.store.fault = null;
-      await expectWorking(service, [survivor], 25_000);
-      expect(service.store.record.cluster).toBe(survivor.cluster);
-      expect(await service.sumOn(survivor)).toBe(3);
-    },
-  );
-
   test.each(['skip', 'suspend'] as const)(
     'a call that is in flight during a pause (%s) waits for the store',
     async pause => {
@@ -282,7 +267,7 @@ describe('rule 3: a failing store', () => {
     },
   );
 
-  test('with requireLease, no cluster starts while the store is read-only', async () => {
+  test('no cluster starts while the store is read-only', async () => {
     const service = new LeasedService();
     service.store.fault = 'read-only';
     const nodes = await service.group(3);
@@ -294,30 +279,36 @@ describe('rule 3: a failing store', () => {
 });
 
 describe('rule 4: the replaced cluster', () => {
-  test('it stops, revokes its locks and saves its state aside; the successor waits for a long lock', async () => {
-    const service = new LeasedService({ requireLease: true, everyMs: 600_000 });
-    const yielded: number[] = [];
-    const [old] = await service.cluster(1, { onYield: ({ value }) => void yielded.push(value) });
-    const { cluster } = old;
-    await service.done(old.propose(4));
+  test('the successor of a holder without a journal waits for its longest lock', async () => {
+    const service = new LeasedService();
+    const [old] = await service.cluster(1);
     const lock = await service.done(old.lock('a', { ttlMs: 50_000, waitMs: 0 }));
     old.store.fault = 'down';
-    const [next] = await service.cluster(1);
+    service.store.dropJournalFromLease();
+    const [next] = await service.group(1);
+    expect(await service.msFor(next.ready)).toBeGreaterThanOrEqual(12_000);
     await expect(service.done(next.lock('b', { waitMs: 0 }))).rejects.toThrow(
       /wait for another 50 s/,
     );
     expect(next.health().alarms?.join()).toContain('locks and jobs wait');
-    const second = await service.done(next.lock('a', FOREVER));
+    const second = await service.done(next.lock('b', FOREVER));
     expect(isHeld(lock)).toBe(false);
     expect(second.token).toBeGreaterThan(lock.token);
-    old.store.fault = null;
-    await service.clock.advance(10_000);
-    expect([service.store.aside, yielded]).toEqual([[cluster], [4]]);
-    expect(old.health().problem).toContain('standby');
+  });
+
+  test('it does not take back the lease that its successor has released', async () => {
+    const service = new LeasedService();
+    const [old] = await service.cluster(1);
+    const { cluster } = old;
+    await service.done(old.propose(4));
+    old.store.fault = 'down';
+    const [next] = await service.cluster(1);
     await service.done(next.propose(1));
     await service.done(next.close());
-    await service.clock.advance(3000);
-    expect(await service.sumOn(old)).toBe(1);
+    old.store.fault = null;
+    await service.clock.advance(5000);
+    expect(await service.sumOn(old)).toBe(5);
+    expect(old.cluster).not.toBe(cluster);
   });
 
   test('tokens grow even if the clock and the checkpoint know nothing of the last holder', async () => {
@@ -370,24 +361,27 @@ describe('rule 4: the replaced cluster', () => {
   });
 
   test('the holder replaces the checkpoint of a cluster that ran without the lease', async () => {
-    const service = new LeasedService();
+    const service = new LeasedService({ everyMs: 1000 });
     const [holder] = await service.cluster(1);
-    const [script] = await service.cluster(1, { checkpoint: { store: service.store } });
+    const other = new Store();
+    const [script] = await service.cluster(1, { checkpoint: { store: other.connect() } });
     const { cluster } = script;
     await service.done(script.close());
+    service.store.newest = other.newest;
     await service.done(holder.propose(6));
-    await service.done(holder.close());
+    await service.clock.advance(3000);
+    await service.done(holder.kill());
     expect(service.store.aside).toEqual([cluster]);
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(6);
   });
 });
 
 describe('what a successor starts from', () => {
-  const RARELY = { requireLease: true, everyMs: 600_000 };
+  const RARELY = { everyMs: 600_000 };
 
   test.each([
     ['skip', 1],
-    ['run-again', 4],
+    ['run-again', 3],
   ] as const)('a run that ends each holder is given up (crashed: %s)', async (crashed, runsMax) => {
     const service = new LeasedService({ ...RARELY, everyMs: 30_000, leaseMs: 1000 });
     let runs = 0;
@@ -403,32 +397,11 @@ describe('what a successor starts from', () => {
     expect(runs).toBe(runsMax);
   });
 
-  test('a voter saves in place of a leader that cannot reach the store', async () => {
+  test('a standby with an old state needs the checkpoint too', async () => {
     const service = new LeasedService();
-    const nodes = await service.cluster(3);
-    nodes[0].store.fault = 'down';
-    await service.done(nodes[0].propose(1));
-    const { index } = service.store.newest!;
-    await service.clock.advance(8000);
-    expect(service.store.newest!.index).toBeGreaterThan(index);
-    await service.done(nodes[0].propose(100));
-    for (const node of nodes.toReversed()) await service.done(node.close());
-    expect(await service.sumOn((await service.cluster(1))[0])).toBe(101);
-  });
-
-  test('a survivor that must wait for silent voters saves before a standby takes over', async () => {
-    const service = new LeasedService(RARELY);
-    const [leader, other, survivor] = await service.cluster(3, { anyReplicaCount: false });
-    await service.done(survivor.propose(7));
-    await service.done(Promise.all([leader.kill(), other.kill()]));
-    expect(await service.sumOn((await service.cluster(1))[0])).toBe(7);
-  });
-
-  test('without requireLease, a standby with an old state needs the checkpoint too', async () => {
-    const service = new LeasedService({});
     const [old] = await service.cluster(1);
-    old.store.fault = 'down';
     await service.done(old.propose(1));
+    old.store.fault = 'down';
     const [next] = await service.cluster(1);
     old.store.fault = null;
     await service.done(next.propose(100));
@@ -440,15 +413,15 @@ describe('what a successor starts from', () => {
     await service.clock.advance(5000);
     service.store.load = load;
     await service.clock.advance(4000);
-    expect(await service.sumOn(old)).toBe(100);
+    expect(await service.sumOn(old)).toBe(101);
   });
 
   test('the last save outlasts a short outage', async () => {
     const service = new LeasedService(RARELY);
     const [node] = await service.cluster(1);
     await service.done(node.propose(3));
-    node.store.fault = 'down';
-    service.clock.after(2500, () => void (node.store.fault = null));
+    service.store.gate = () => Promise.reject(new Error('no room'));
+    service.clock.after(2500, () => void (service.store.gate = async () => {}));
     await service.done(node.close());
     expect(service.store.record.state).toBe('free');
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
@@ -468,30 +441,33 @@ describe('rule 5: resets', () => {
     return { transport: { create } };
   }
 
-  test.each([true, false])(
-    'a reset counts as a refusal only with requireLease (%s)',
-    async requireLease => {
-      const service = new LeasedService({ requireLease });
-      const [node] = await service.group(3, behindMesh(service), ['dead:1']);
-      await service.clock.advance(15_000);
-      expect(node.health().isReady).toBe(requireLease);
-    },
-  );
+  test.each([
+    [true, {}],
+    [false, NO_STORE],
+  ])('a reset counts as a refusal only with a store (%s)', async (isReady, options) => {
+    const service = new LeasedService();
+    const [node] = await service.group(3, { ...behindMesh(service), ...options }, [
+      'dead:1',
+      'dead:2',
+    ]);
+    await service.clock.advance(15_000);
+    expect(node.health().isReady).toBe(isReady);
+  });
 });
 
 describe('running services', () => {
-  test('a rolling update can add the lease to a cluster whose voters have none', async () => {
+  test('a rolling update can add the store to a cluster whose voters have none', async () => {
     const service = new LeasedService();
-    const old = await service.cluster(5, { voters: 3, checkpoint: { store: new Store() } });
-    const guests = await service.cluster(1, { voters: 3 }, old[0].list);
-    await expectWorking(service, guests, 25_000);
+    const old = await service.cluster(5, { voters: 3, ...NO_STORE });
+    const added = await service.cluster(1, { voters: 3 }, old[0].list);
+    await expectWorking(service, added, 25_000);
   });
 
   test('clusters with separate stores merge by age', async () => {
     const service = new LeasedService();
     const [older] = await service.cluster(1);
     const [younger] = await service.cluster(1, {
-      checkpoint: { store: new StoreWithLease().connect() },
+      checkpoint: { store: new Store().connect() },
     });
     await service.done(older.propose(3));
     older.list.push(younger.address);

@@ -1,20 +1,20 @@
-// Instances in virtual time that share a store with a lease, each through a connection that can fail by itself.
+// Instances in virtual time that share a store, each through a connection that can fail by itself.
 
 import { type CheckpointSettings, memoryTransport } from '../../../src/library/entry/index.ts';
 import type { InstanceOptions } from '../../../src/library/instances/base/options.ts';
 import { MemoryJournal } from '../../../src/verify/sim/instances/memory-journal.ts';
-import { type Connection, StoreWithLease } from './memory-store.ts';
+import { type Connection, Store } from './memory-store.ts';
 import { type Node, Service, type Sum } from './virtual-service.ts';
 
 export type Replica = Node & { store: Connection; address: string; list: string[] };
 type Options = Partial<InstanceOptions<Sum>>;
 
 export class LeasedService extends Service {
-  readonly store = new StoreWithLease();
+  readonly store = new Store();
   readonly errors: string[] = [];
   readonly #settings: Partial<CheckpointSettings>;
 
-  constructor(settings: Partial<CheckpointSettings> = { requireLease: true }) {
+  constructor(settings: Partial<CheckpointSettings> = {}) {
     super();
     this.#settings = settings;
   }
@@ -59,7 +59,7 @@ export class LeasedService extends Service {
   }
 }
 
-/** The store has a journal, and the address of an instance that has ended refuses connections and stays listed. */
+/** The address of an instance that has ended refuses connections and stays listed. */
 export class JournaledService extends LeasedService {
   readonly warnings: string[] = [];
   /** The addresses whose machines have failed, and so refuse nothing. */
@@ -69,7 +69,7 @@ export class JournaledService extends LeasedService {
   readonly journal = new MemoryJournal();
 
   constructor(settings: Partial<CheckpointSettings> = {}) {
-    super({ requireLease: true, ...settings });
+    super(settings);
     this.store.journal = this.journal;
   }
 
@@ -90,11 +90,7 @@ export class JournaledService extends LeasedService {
       error: (text: string) => void this.errors.push(text),
       warn: (text: string) => void this.warnings.push(text),
     };
-    return super.group(
-      count,
-      { transport: { create }, logger, stateOnEveryInstance: true, ...more },
-      list,
-    );
+    return super.group(count, { transport: { create }, logger, ...more }, list);
   }
 
   /** A client on a machine of its own, which has only the store. */

@@ -1,10 +1,10 @@
-// Checkpoint stores in memory, for tests in virtual time.
+// A checkpoint store in memory, for tests in virtual time.
 
 import type { CheckpointStore, StoredLease } from '../../../src/library/entry/index.ts';
 import { isNewer } from '../../../src/library/stores/checkpoint-options.ts';
-import type { MemoryJournal } from '../../../src/verify/sim/instances/memory-journal.ts';
+import { MemoryJournal } from '../../../src/verify/sim/instances/memory-journal.ts';
 
-export class Store implements CheckpointStore {
+export class Store {
   newest: { generation: number; index: number; bytes: Buffer } | null = null;
   /** Awaited before a save takes effect. */
   gate: () => Promise<void> = async () => {};
@@ -20,9 +20,7 @@ export class Store implements CheckpointStore {
   };
 
   load: CheckpointStore['load'] = async () => this.newest?.bytes ?? null;
-}
 
-export class StoreWithLease extends Store {
   lease: StoredLease | null = null;
   /** The clusters whose state was saved aside. */
   readonly aside: number[] = [];
@@ -30,11 +28,17 @@ export class StoreWithLease extends Store {
   fault: Fault = null;
   /** Awaited before each call reaches the store. */
   delay: (() => Promise<void>) | null = null;
-  /** Null for a store without the methods of the journal. */
-  journal: MemoryJournal | null = null;
+  /** Null for a store that can't create its journal. */
+  journal: MemoryJournal | null = new MemoryJournal();
 
   get record() {
     return JSON.parse(this.lease!.value);
+  }
+
+  /** Makes the lease that of a holder without a journal, whose locks a successor does not know. */
+  dropJournalFromLease(): void {
+    const { journal, holders, machine, ...record } = this.record;
+    this.lease = { revision: this.lease!.revision, value: JSON.stringify(record) };
   }
 
   /** The store as one instance reaches it. */
@@ -66,18 +70,16 @@ export class StoreWithLease extends Store {
         this.lastAside = { generation, index, bytes: Buffer.concat(chunks) };
         this.aside.push(state.cluster);
       },
-      ...(this.journal && {
-        loadJournal: after => reach(false).then(() => this.journal?.load(after) ?? null),
-        appendJournal: async record => {
-          await reach(true);
-          const isSaved = this.journal!.append(record);
-          return this.fault === 'slow to confirm' ? new Promise(() => {}) : isSaved;
-        },
-        pruneJournal: before => reach(true).then(() => this.journal!.prune(before)),
-        hasCheckpoint: () => reach(false).then(() => this.newest !== null),
-        sendMessage: (mailbox, data) => reach(true).then(() => this.journal!.send(mailbox, data)),
-        takeMessages: mailbox => reach(true).then(() => this.journal!.take(mailbox)),
-      }),
+      loadJournal: after => reach(false).then(() => this.journal?.load(after) ?? null),
+      appendJournal: async record => {
+        await reach(true);
+        const isSaved = this.journal!.append(record);
+        return this.fault === 'slow to confirm' ? new Promise(() => {}) : isSaved;
+      },
+      pruneJournal: before => reach(true).then(() => this.journal!.prune(before)),
+      hasCheckpoint: () => reach(false).then(() => this.newest !== null),
+      sendMessage: (mailbox, data) => reach(true).then(() => this.journal!.send(mailbox, data)),
+      takeMessages: mailbox => reach(true).then(() => this.journal!.take(mailbox)),
     };
     return connection;
   }

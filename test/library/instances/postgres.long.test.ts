@@ -116,7 +116,7 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
         const node = await createNode({
           instances: localInstances(join(server.dir, 'instances')),
           transport: tcpTransport(),
-          checkpoint: { store: postgresStore(pool), requireLease: true },
+          checkpoint: { store: postgresStore(pool) },
         });
         await node.ready;
         return node;

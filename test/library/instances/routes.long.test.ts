@@ -7,12 +7,10 @@ import type { Node } from './virtual-service.ts';
 
 /** With a single voter, an outage of the store holds up every call. The public type starts at three. */
 const voters = 1 as 3;
-const ONE_VOTER = { voters, stateOnEveryInstance: false };
 const FOREVER = { timeoutMs: Number.POSITIVE_INFINITY };
 const ROUTES: Record<string, (service: JournaledService, leader: Replica) => Promise<Node>> = {
   leader: async (_, leader) => leader,
   follower: async (service, { list }) => (await service.cluster(1, { voters }, list))[0],
-  guest: async (service, { list }) => (await service.cluster(1, ONE_VOTER, list))[0],
   client: service => service.done(service.client()),
   'client with only a store': service => service.storeClient(),
   standby: async service => (await service.cluster(1))[0],
@@ -21,7 +19,7 @@ const ROUTES: Record<string, (service: JournaledService, leader: Replica) => Pro
 describe.each(Object.entries(ROUTES))('a call of a %s', (_, open) => {
   async function setUp() {
     const service = new JournaledService();
-    const [leader] = await service.cluster(1, ONE_VOTER);
+    const [leader] = await service.cluster(1, { voters });
     const node = await open(service, leader);
     await service.done(node.ready);
     const failure = (call: Promise<unknown>) => service.done(call).catch(error => error);

@@ -1,4 +1,4 @@
-// Scheduled runs on instances and their guests, in virtual time.
+// Scheduled runs on instances, in virtual time.
 
 import { expect, test } from 'vitest';
 import { pause } from '../../../src/core/base/clock.ts';
@@ -6,7 +6,7 @@ import { jobPage } from '../../../src/library/frameworks/console/jobs.ts';
 import { Store } from './memory-store.ts';
 import { type Node, Service } from './virtual-service.ts';
 
-test('a rolling update of voters and guests, each during its run, does every run once', async () => {
+test('a rolling update of voters and learners, each during its run, does every run once', async () => {
   const service = new Service();
   const options = { voters: 3 } as const;
   const nodes: Node[] = await service.start(5, options);
@@ -27,7 +27,7 @@ test('a rolling update of voters and guests, each during its run, does every run
   for (let update = 0; update < 5; update++) {
     await service.clock.until(() => running !== null, 10_000);
     const old: Node = running!;
-    closed.add(old.instances.find(({ id }) => id === old.id)!.isGuest);
+    closed.add(old.instances.find(({ id }) => id === old.id)!.votes);
     schedule(await service.done(service.open(options)));
     await service.done(old.close());
   }
@@ -36,41 +36,15 @@ test('a rolling update of voters and guests, each during its run, does every run
   expect(new Set(begun).size).toBe(begun.length);
 });
 
-test('a guest manages schedules without fetching the state', async () => {
-  const service = new Service();
-  await service.start(3, { voters: 3 });
-  const later = await service.start(4, { voters: 3, name: 'pod' });
-  const isGuest = ({ id, instances }: Node) => instances.some(one => one.id === id && one.isGuest);
-  const [guest, worker] = later.filter(isGuest) as [Node, Node];
-  worker.schedule('job', { cron: '0 3 29 2 *' }, run => {
-    return new Promise<void>(resolve => run.signal.addEventListener('abort', resolve));
-  });
-  await service.clock.advance(500);
-  const { schedules } = guest;
-  await service.done(schedules.pause('job'));
-  const run = await service.done(schedules.runNow('job'));
-  await service.clock.advance(500);
-  expect(await service.done(schedules.list())).toMatchObject([{ running: run, isPaused: true }]);
-  expect(await service.done(schedules.cancel('job'))).toEqual(run);
-  await service.done(schedules.resume('job'));
-  await service.clock.advance(500);
-  const history = await service.done(schedules.history('job'));
-  expect(history).toMatchObject([{ ...run, outcome: 'cancelled', node: worker.id, host: 'pod' }]);
-  expect([guest, worker].map(isGuest)).toEqual([true, true]);
-});
-
-test('a guest that joins later runs the stored schedules, and drains them', async () => {
+test('an instance that joins later runs the stored schedules, and drains them', async () => {
   const service = new Service();
   const [voter] = await service.start(3, { voters: 3 });
   await service.done(voter.schedules.upsert('job', { handler: 'mail', at: 1, data: 'ann' }));
-  const later = await service.start(4, { voters: 3, drainMs: 5000 });
-  const guest = later.find(({ id, instances }) =>
-    instances.some(one => one.id === id && one.isGuest),
-  )!;
+  const [later] = await service.start(1, { voters: 3, drainMs: 5000 });
   const seen: unknown[] = [];
-  guest.schedules.handle('mail', run => pause(service.clock, 2000 * seen.push(run.data)));
+  later.schedules.handle('mail', run => pause(service.clock, 2000 * seen.push(run.data)));
   await service.clock.until(() => seen.length > 0, 5000);
-  await service.done(guest.close());
+  await service.done(later.close());
   expect([seen, await service.done(voter.schedules.list())]).toEqual([['ann'], []]);
 });
 
@@ -87,13 +61,13 @@ test('stored schedules run in the new cluster after the loss of a majority', asy
   expect([ids, survivor.cluster === cluster]).toEqual([['job'], false]);
 });
 
-test('an upsert is in a checkpoint soon, and a missing handler is reported once until it is back', async () => {
+test('an upsert outlasts a crash, and a missing handler is reported once until it is back', async () => {
   const service = new Service();
   const errors: string[] = [];
   const logger = { error: (text: string) => void errors.push(text) };
   const options = {
     anyReplicaCount: true,
-    checkpoint: { store: new Store(), everyMs: 600_000 },
+    checkpoint: { store: new Store().connect(), everyMs: 600_000 },
     logger,
   };
   const [old] = await service.start(1, options);
@@ -136,7 +110,7 @@ test('a one-off job that is interrupted and not run again counts as failed', asy
   const service = new Service();
   const [node] = await service.start(1, {
     anyReplicaCount: true,
-    checkpoint: { store: new Store() },
+    checkpoint: { store: new Store().connect() },
   });
   const handler = node.schedules.handle('mail', { drainMs: 0 }, () => pause(service.clock, 1500));
   await service.done(node.schedules.upsert('job', { handler: 'mail', at: 1, crashed: 'skip' }));

@@ -10,7 +10,7 @@ test.each([1, 2])('the leaving voters stay for the next election: seed %i', asyn
     seed,
     plan: { ...NAMED_PLANS['instances']!('core'), durationMs: 0 },
   });
-  const parts = { checkpoints: null, lease: null, hasMesh: false, anyReplicaCount: false };
+  const parts = { checkpoints: null, hasMesh: false, anyReplicaCount: false };
   const platform = createPlatform({ seed }, plan, parts);
   const all = platform.start(9);
   await platform.settle();

@@ -53,6 +53,8 @@ test('a directory refuses an address that it would never list', async () => {
   });
 });
 
+const STORE = backupDirectory('never-opened');
+
 test.each([
   [{ id: 1 }, "id can't be used with instances"],
   [{ instances: undefined }, 'instances is undefined'],
@@ -63,7 +65,18 @@ test.each([
     { machine: { apply() {}, snapshot() {}, restore() {}, commandVersion: 1.5 } },
     'positive integer',
   ],
-  [{ checkpoint: { store: { save() {}, load() {} } } }, 'checkpoint.requireLease: false'],
+  [
+    { checkpoint: { store: { save() {}, load() {} } } },
+    'lacks loadLease(), saveLease(), loadJournal(), appendJournal(), pruneJournal().',
+  ],
+  [{ checkpoint: { store: { ...STORE, appendJournal: undefined } } }, 'lacks appendJournal().'],
+  [{ checkpoint: { store: { ...STORE, load: async () => null } } }, 'the journal would bypass'],
+  [{ checkpoint: { store: { ...STORE, takeMessages: undefined } } }, 'both sendMessage() and'],
+  [{ checkpoint: { store: STORE, requireLease: false } }, '0.13 without the option first'],
+  [{ checkpoint: { store: STORE, requireLease: 'no' } }, 'checkpoint.requireLease is'],
+  [{ role: 'client', checkpoint: { store: STORE, requireLease: false } }, 'Remove the option'],
+  [{ stateOnEveryInstance: false }, 'keeps the state. Remove the option'],
+  [{ stateOnEveryInstance: 0 }, 'stateOnEveryInstance is'],
   [{ voters: 4 }, '3 or 5'],
   [{ foundersMin: '3' }, 'must be a number'],
   [{ zones: 'a' }, 'Did you mean zone?'],
@@ -76,16 +89,14 @@ test.each([
   });
 });
 
-test('a store without a lease works with requireLease: false, and a warning', async () => {
-  const { save, load } = backupDirectory(testDirectory());
-  const warnings: string[] = [];
+test('requireLease and stateOnEveryInstance accept true', async () => {
   await using node = await createNode({
     ...{ instances: localInstances(testDirectory()), transport: tcpTransport() },
-    checkpoint: { store: { save, load }, requireLease: false },
-    logger: { warn: text => void warnings.push(text) },
+    checkpoint: { store: backupDirectory(testDirectory()), requireLease: true },
+    stateOnEveryInstance: true,
   });
-  await node.ready;
-  expect(warnings).toContainEqual(expect.stringContaining('can then start a second cluster'));
+  await node.map('m').set('k', 1);
+  expect(await node.map('m').get('k')).toBe(1);
 });
 
 test('a node waits for the directory of one that is about to end, and says so', async () => {

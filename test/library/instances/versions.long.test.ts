@@ -29,18 +29,18 @@ test('new commands go on while an instance of the same release enters', async ()
   const service = new Service();
   service.delayMs = 10;
   const node = await startUpdated(service);
-  const first = service.open(updated()).then(guest => guest.ready.then(() => guest.propose(1)));
+  const first = service.open(updated()).then(added => added.ready.then(() => added.propose(1)));
   await service.clock.until(() => node.instances.length === 5);
   expect((await service.done(Promise.all([first, node.propose(1)]))).sort()).toEqual([1, 2]);
 });
 
-test('a new version of commands waits for the last old guest', async () => {
+test('a new version of commands waits for the last old learner', async () => {
   const service = new Service();
   const keepers = await service.start(4, THREE);
   const [old] = await service.start(1, THREE);
   const node = await startUpdated(service);
   await service.done(Promise.all(keepers.map(keeper => keeper.close())));
-  expect(node.instances).toContainEqual(expect.objectContaining({ id: old.id, isGuest: true }));
+  expect(node.instances).toContainEqual(expect.objectContaining({ id: old.id, votes: false }));
   await expect(node.propose(1)).rejects.toThrow(`${old.id}`);
   await service.done(old.close());
   await service.clock.advance(500);

@@ -31,7 +31,6 @@ test.each([
   const leader = nodes.find(node => node.isLeader)!;
   const { cluster } = leader;
   expect(votesByZone(leader)).toEqual(votes);
-  expect(leader.instances.some(({ isGuest }) => isGuest)).toBe(true);
   await service.done(leader.propose(7));
   const lost = nodes.filter(node => zoneOf(node) === zoneOf(leader));
   await service.done(Promise.all(lost.map(node => node.kill())));

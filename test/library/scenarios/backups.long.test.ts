@@ -282,7 +282,7 @@ describe('node.backup()', () => {
     expect(cluster.log.join('\n')).toMatch(/may lack acknowledged writes/);
   });
 
-  test('works on a guest, and named nodes start from that backup', async () => {
+  test('works on an instance, and named nodes start from that backup', async () => {
     const service = new Service();
     const timed = new MemoryBackups();
     const options = {
@@ -291,11 +291,10 @@ describe('node.backup()', () => {
     } as const;
     const [first] = await service.start(4, options);
     await service.done(first.propose(7));
-    const [guest] = await service.start(1, options);
-    expect(guest.instances.find(({ id }) => id === guest.id)!.isGuest).toBe(true);
+    const [added] = await service.start(1, options);
     const cluster = new Cluster();
-    await service.done(guest.backup().then(backup => cluster.store.save(backup)));
-    const { token } = await service.done(guest.lock('a'));
+    await service.done(added.backup().then(backup => cluster.store.save(backup)));
+    const { token } = await service.done(added.lock('a'));
     expect(timed.saved).toHaveLength(1);
     await cluster.up([1], {}, [1]);
     expect(await cluster.values()).toEqual([7]);

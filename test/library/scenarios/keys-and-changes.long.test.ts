@@ -114,12 +114,12 @@ describe('an idempotency key', () => {
     expect(await cluster.add(2, 5, 'a')).toBe(5);
   });
 
-  test('works at a guest, and is in a checkpoint', async () => {
+  test('works at every instance, and is in a checkpoint', async () => {
     const service = new Service();
     const options = {
       voters: 3,
       anyReplicaCount: true,
-      checkpoint: { store: new Store() },
+      checkpoint: { store: new Store().connect() },
     } as const;
     const nodes = await service.start(6, options);
     for (const node of nodes) expect(await service.done(node.propose(5, { key: 'a' }))).toBe(5);
@@ -194,22 +194,19 @@ describe('changes({ after })', () => {
       expect((await stream.next()).value?.result).toBe(result);
   });
 
-  test('at a guest has the changes from before it fetched the state', async () => {
+  test('at an instance has the changes since it joined', async () => {
     const service = new Service();
     const [voter] = await service.start(4, { voters: 3 });
-    const [guest] = await service.start(1, { voters: 3 });
+    const [added] = await service.start(1, { voters: 3 });
     for (const step of [1, 2]) await service.done(voter.propose(step));
-    expect(guest.instances).toContainEqual(
-      expect.objectContaining({ id: guest.id, isGuest: true }),
-    );
-    const stream = guest.changes({ after: 0 });
+    const stream = added.changes({ after: 0 });
     for (const result of [1, 3])
       expect((await service.done(stream.next())).value?.result).toBe(result);
   });
 
   test('fails after a write that instances have lost', async () => {
     const service = new Service();
-    const options = { anyReplicaCount: true, checkpoint: { store: new Store() } };
+    const options = { anyReplicaCount: true };
     const [old] = await service.start(1, options);
     const stream = old.changes({ after: 0 });
     await service.done(old.propose(1));

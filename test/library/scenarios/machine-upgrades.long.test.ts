@@ -97,7 +97,7 @@ describe('a version that declares a new shape', () => {
 
   test('keeps an old version from serving its checkpoint', async () => {
     const service = new Service();
-    const store = new Store();
+    const store = new Store().connect();
     const optionsOf = (machine: Ledger) => ({
       ...{ anyReplicaCount: true, checkpoint: { store } },
       machine: machine as unknown as Sum,

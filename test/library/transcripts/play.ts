@@ -10,8 +10,8 @@
 //   show ab | probes                           what they wait for; the number of probes since the last count
 //   a loaded none | failed | GENERATION INDEX  a's load of the checkpoint ends
 //   a claimed saved | conflict | failed        a's claim ends
-//   a exposed FIRST INDEX | restored FIRST | admitted INDEX | stopped APPLIED | discarded      local-state.ts
-//   a reads APPLIED                            whether the application may read
+//   a restored | admitted INDEX | stopped | discarded      local-state.ts
+//   a reads                                    whether the application may read
 
 import { AddressBook } from '../../../src/core/members/address-book.ts';
 import { InstanceCore } from '../../../src/library/instances/core/core.ts';
@@ -24,8 +24,11 @@ import type {
 import { isReadable, pastIndex } from '../../../src/library/instances/core/local-state.ts';
 import { NO_COPY } from '../../../src/library/instances/core/status.ts';
 import { waitText } from '../../../src/library/instances/host/texts.ts';
+import type { LeaseCore } from '../../../src/library/instances/lease/core.ts';
+import type { LeaseRecord } from '../../../src/library/instances/lease/record.ts';
 
 const TICK_MS = 100;
+const LEASE_MS = 10_000;
 const TIMES = { quietMs: 2000, leaderWaitMs: 4000, silentMs: 5000, lostAfterMs: 30_000 };
 const OUTSIDE = { membership: new AddressBook().newest, firstIndex: 0, hasLeader: false };
 
@@ -44,6 +47,7 @@ class Stage {
   readonly #refusing = new Set<string>();
   readonly #cuts = new Set<string>();
   readonly #lists = new Map<string, Input>();
+  #lease: { revision: number; record: LeaseRecord | null } = { revision: 0, record: null };
   #now = 0;
   #started = 0;
   #probes = 0;
@@ -88,7 +92,7 @@ class Stage {
       address,
       foundersMin,
       trustsRefusals,
-      hasCheckpoints: options.includes('checkpoint'),
+      leaseMs: options.includes('checkpoint') ? LEASE_MS : undefined,
       random: () => id / 256 + this.#now / 1e9,
     });
     const facts = { ...OUTSIDE, copy: NO_COPY, followers: null };
@@ -118,8 +122,23 @@ class Stage {
     for (const end = this.#now + ms; this.#now < end;) {
       this.#now += TICK_MS;
       for (const [address, { core, facts }] of this.#actors) {
+        core.lease?.advanceTo({ monotonic: this.#now, elapsed: this.#now });
         core.step({ kind: 'tick', facts: { ...facts, now: this.#now, wall: 1e6 + this.#now } });
         for (const effect of core.ready()) this.#effect(address, effect);
+        if (core.lease !== null) this.#serveLease(core.lease);
+      }
+    }
+  }
+
+  /** The store answers each call for the lease at once. */
+  #serveLease(lease: LeaseCore): void {
+    lease.step({ kind: 'tick' });
+    for (let effects = lease.ready(); effects.length > 0; effects = lease.ready()) {
+      for (const effect of effects) {
+        if (effect.kind === 'load') lease.step({ kind: 'loaded', ...this.#lease });
+        if (effect.kind !== 'save') continue;
+        this.#lease = { revision: effect.revision, record: effect.record };
+        lease.step({ kind: 'saved', isSaved: true });
       }
     }
   }
@@ -131,7 +150,7 @@ class Stage {
       actor.core.step(this.#lists.get(address) ?? this.#lists.get('*')!);
     if (effect.kind === 'probe') this.#probe(address, effect.address);
     if (effect.kind === 'restart') {
-      actor.core.step({ kind: 'stopped', appliedIndex: actor.facts.copy.index });
+      actor.core.step({ kind: 'stopped' });
       actor.facts = { ...actor.facts, ...OUTSIDE };
       say(`restarts its replica: ${effect.reason}`);
     }
@@ -140,8 +159,7 @@ class Stage {
       say('loads the checkpoint');
     }
     if (effect.kind === 'claim' || effect.kind === 'bootstrap') actor.plan = effect.plan;
-    if (effect.kind === 'claim')
-      say(`claims ${effect.plan.index}, replacing up to ${Object.values(effect.replacesUpTo)}`);
+    if (effect.kind === 'claim') say(`claims ${effect.plan.index}`);
     if (effect.kind === 'bootstrap') {
       const voters = [...effect.plan.voters.values()].map(voter => voter.address).join('');
       say(`bootstraps at ${effect.plan.index} with ${voters}; state: ${effect.plan.source}`);
@@ -170,7 +188,7 @@ class Stage {
     const membership = { ...OUTSIDE.membership, cluster, members: voters, config };
     const copy = { index, token: index };
     actor.facts = { membership, firstIndex: index, hasLeader, copy, followers: null };
-    actor.core.step({ kind: 'restored', firstIndex: index });
+    actor.core.step({ kind: 'restored' });
     actor.core.step({ kind: 'admitted', index });
   }
 
@@ -199,9 +217,8 @@ class Stage {
     if (what === 'claimed')
       return core.step({ kind: 'claimed', plan: plan!, outcome: words[0] as 'saved' });
     if (what === 'reads')
-      return void this.output.push(isReadable(core.state, a) ? 'may read' : 'may not read');
-    const index = what === 'exposed' ? b : a;
-    core.step({ kind: what, firstIndex: a, index, appliedIndex: a } as Input);
+      return void this.output.push(isReadable(core.state) ? 'may read' : 'may not read');
+    core.step({ kind: what, index: a } as Input);
     this.output.push(`${core.state.kind}; history up to ${pastIndex(core.state)}`);
   }
 }

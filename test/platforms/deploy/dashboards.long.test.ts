@@ -5,10 +5,11 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openMetrics } from '../../../src/library/entry/index.ts';
+import { Store } from '../../library/instances/memory-store.ts';
 import { Service } from '../../library/instances/virtual-service.ts';
 import { testDirectory } from '../../support/directories.ts';
 import { ask, b64, must } from '../../support/json-calls.ts';
-import { bytesOf, MemoryBackups } from '../../support/memory-backups.ts';
+import { MemoryBackups } from '../../support/memory-backups.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 import { hasProgram } from '../../support/requirements.ts';
@@ -102,12 +103,8 @@ test.runIf(hasPromtool)("the server's dashboard", { timeout: 90_000 }, async () 
 
 test.runIf(hasPromtool)("the library's dashboard", async () => {
   const service = new Service();
-  const checkpoints = {
-    load: async () => null,
-    save: (bytes: AsyncIterable<Uint8Array>) => bytesOf(bytes).then(() => true),
-  };
   const nodes = await service.start(3, {
-    checkpoint: { store: checkpoints, everyMs: 1000 },
+    checkpoint: { store: new Store().connect(), everyMs: 1000 },
     backups: { store: new MemoryBackups(), everyMs: 1000, restore: false },
   });
   const everySecond = { cron: '* * * * * *', onError() {} };

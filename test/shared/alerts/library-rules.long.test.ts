@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openMetrics } from '../../../src/library/entry/index.ts';
+import { Store } from '../../library/instances/memory-store.ts';
 import { type Node, Service } from '../../library/instances/virtual-service.ts';
 import { applicationOf, serving } from '../../library/run/scenes.ts';
 import type { VirtualLaunchers } from '../../library/run/virtual-launchers.ts';
@@ -36,9 +37,10 @@ const STORIES: [name: string, firing: string[], story: Story][] = [
     'a job that fails, one without a function, and a broken store',
     ['ScheduleFails', 'ScheduleLacksFunction', 'SavesFail', 'Warning', 'Degraded'],
     async (service, nodes) => {
-      const store = { load: async () => null, save: () => Promise.reject(new Error('full')) };
-      const checkpoint = { store, everyMs: 1000 };
+      const store = new Store();
+      const checkpoint = { store: store.connect(), everyMs: 1000 };
       const [node] = await service.start(1, { ...SILENT, foundersMin: 1, checkpoint });
+      store.gate = () => Promise.reject(new Error('full'));
       nodes.push(node);
       node.schedule('fails', EVERY_SECOND, () => Promise.reject(new Error('no')));
       const dropped = node.schedule('dropped', EVERY_SECOND, () => {});

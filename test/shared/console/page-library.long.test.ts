@@ -39,27 +39,25 @@ function judgeJobsLater(ms: number): void {
 }
 
 test.runIf(hasBrowser)(
-  'a guest shows and steers failing and hung jobs, and all text stays text',
+  'a learner shows and steers failing and hung jobs, and all text stays text',
   async () => {
     const names = ['a', 'b', 'c', 'd', 'e'].map(end => MARKUP + end);
-    // With a long election timeout, a busy machine does not get a voter replaced by the guest.
+    // With a long election timeout, a busy machine does not get a voter replaced by the learner.
     await using service = await Service.start(names, undefined, 5000);
-    const guestOf = () =>
-      service.pods.find(({ node }) =>
-        node.instances.some(one => one.id === node.id && one.isGuest),
-      );
-    await until('an instance is a guest', () => guestOf() !== undefined, 60_000);
-    const guest = guestOf()!;
-    const { node } = service.pods.find(pod => pod !== guest)!;
+    const learnerOf = () =>
+      service.pods.find(({ node }) => node.instances.some(one => one.id === node.id && !one.votes));
+    await until('an instance is a learner', () => learnerOf() !== undefined, 60_000);
+    const learner = learnerOf()!;
+    const { node } = service.pods.find(pod => pod !== learner)!;
     const runs: ScheduledRun[] = [];
     node.schedule(MARKUP, { cron: YEARLY, onError() {} }, () => Promise.reject(new Error(MARKUP)));
     await node.lock(MARKUP, { ttlMs: 600_000 });
-    const page = await open(guest.url);
+    const page = await open(learner.url);
     await shows(page, 'main', 'Healthy: 3 of 3 voters are up', 'Locks and elections');
     await shows(page, '.job h3', MARKUP_SHOWN);
 
     await pressByKeyboard(page, 'Run now');
-    const command = `--url ${guest.url}`;
+    const command = `--url ${learner.url}`;
     await allShow(
       'a failing job',
       [page],
@@ -69,7 +67,7 @@ test.runIf(hasBrowser)(
     await shows(page, '.job-history', 'failed', 'started by hand', MARKUP_SHOWN);
     await shows(page, '[aria-labelledby=locks] td', `${MARKUP_SHOWN} lock`);
     await expectAccessible(page);
-    expect(guest.log.join('\n')).toContain('console: queued a run of the schedule');
+    expect(learner.log.join('\n')).toContain('console: queued a run of the schedule');
 
     node.schedule('hangs', { cron: '* * * * * *' }, run => {
       runs.push(run);
@@ -92,13 +90,13 @@ test.runIf(hasBrowser)(
       page,
       '.members',
       ...['a', 'b', 'c', 'd', 'e'].map(end => MARKUP_SHOWN + end),
-      'guest',
+      'learner',
       'leader',
     );
     await expect.poll(() => page.locator('.matrix td.unknown').count()).toBe(0);
     await page.emulateMedia({ colorScheme: 'dark' });
     await expectAccessible(page);
-    expect(guestOf()).toBe(guest);
+    expect(learnerOf()).toBe(learner);
 
     const map = node.map(MARKUP);
     await map.set(MARKUP, [MARKUP]);

@@ -28,7 +28,7 @@ export class Service implements AsyncDisposable {
   readonly pods: Pod[] = [];
   readonly #servers: Server[] = [];
 
-  /** Three of the instances vote, one is their spare, and any others are guests. */
+  /** Three of the instances vote. */
   static async start(
     names: readonly string[],
     options: ConsoleOptions = { authorize: () => true, actions: true },
@@ -48,7 +48,6 @@ export class Service implements AsyncDisposable {
         instances: async () => addresses.slice(0, Math.max(VOTERS, started)),
         address: addresses[i]!,
         voters: VOTERS,
-        stateOnEveryInstance: false,
         electionMs,
         transport: tcpTransport({ listen: listeners[i]!, secret: 'the secret of this service' }),
         logger: { info: write, warn: write, error: write },
@@ -61,7 +60,6 @@ export class Service implements AsyncDisposable {
         name: relays[i]!,
         url: `${await listen(server)}/admin/kontiki`,
       });
-      // All instances that bootstrap a cluster get its state, so the others start later.
       if (i + 1 >= VOTERS) await Promise.all(service.pods.map(pod => pod.node.ready));
     }
     return service;

@@ -209,21 +209,6 @@ describe('A run', () => {
     expect(await outcomes()).toEqual(ends);
   });
 
-  test('waits until its start is saved', async () => {
-    const saved: unknown[] = [];
-    const { cluster, a, runs, schedule } = start(false, {
-      saveStart: (...args) => pause(cluster.clock, 100 * saved.push(args)),
-    });
-    schedule(a, { crashed: 'skip' });
-    schedule(a, {}, undefined, 'other');
-    await cluster.advanceTo(6000);
-    expect(saved).toEqual([
-      [5000, true],
-      [5000, false],
-    ]);
-    expect(runs).toEqual(['5100 2 5000 1', '5200 2 5000 1']);
-  });
-
   test('waits for a free slot, in the order of arrival', async () => {
     const { cluster, a, runs, schedule, taking } = start(false, { scheduledRunsMax: 2 });
     for (const name of 'vwxyz') schedule(a, {}, taking(300), name);

@@ -19,7 +19,8 @@ async function startService() {
   const dir = testDirectory();
   const authority = new Authority(dir);
   const tls = { ...authority.issue('member', ['127.0.0.1']), caFile: authority.certFile };
-  const checkpoint = { store: new Store(), everyMs: 1000, requireLease: false };
+  const store = new Store();
+  const checkpoint = { store: store.connect(), everyMs: 1000 };
   const addresses: string[] = [];
   const start = async (name: string, kit = { ...current, createConsole }) => {
     const listener = `127.0.0.1:${(await freePorts(1))[0]}`;
@@ -46,7 +47,7 @@ async function startService() {
     ...(await import(await buildReleased(LAST_RELEASE, 'node/index'))),
     ...(await import(await buildReleased(LAST_RELEASE, 'frameworks/console'))),
   });
-  return { old, a: await start('a'), b: await start('b'), store: checkpoint.store };
+  return { old, a: await start('a'), b: await start('b'), store };
 }
 
 test('the failing store and the hung job of an older leader, and a link in one direction', async () => {

@@ -139,7 +139,7 @@ function fixedNodes(more: Start['options'] = {}) {
   return { cluster, observer, start, nodes };
 }
 
-/** Three voters, a spare and guests. */
+/** Three voters and learners. */
 async function instances(count: number) {
   const service = new Service();
   const observer = new Observer(service);
@@ -418,19 +418,19 @@ test('backups that fail, until any leader has made one', async () => {
   await observer.finds(all, 'healthy');
 });
 
-test('jobs that fail, hang or have no function, seen from voters and guests', async () => {
+test('jobs that fail, hang or have no function, seen from voters and learners', async () => {
   const { service, observer, nodes } = await instances(5);
   const worker = nodes[1]!;
-  const guest = nodes[4]!;
+  const learner = nodes[4]!;
   const fail = () => Promise.reject(new Error('no database'));
   const failing = worker.schedule("it's late", EVERY_SECOND, fail);
   await observer.finds(nodes, 'healthy JOB_FAILING');
-  expect(await observer.runs(guest, 'JOB_FAILING')).toMatch(/no database.*exit 0/s);
-  expect(JSON.stringify(guest.health())).not.toContain('no database');
+  expect(await observer.runs(learner, 'JOB_FAILING')).toMatch(/no database.*exit 0/s);
+  expect(JSON.stringify(learner.health())).not.toContain('no database');
   await service.done(failing.stop());
   await observer.finds(nodes, 'healthy JOB_NOT_RUNNING');
-  expect(await observer.runs(guest, 'JOB_NOT_RUNNING')).toMatch(/i1.*exit 0/s);
-  await service.done(guest.schedules.remove("it's late"));
+  expect(await observer.runs(learner, 'JOB_NOT_RUNNING')).toMatch(/i1.*exit 0/s);
+  await service.done(learner.schedules.remove("it's late"));
 
   const signals: AbortSignal[] = [];
   const hung = worker.schedule('-hangs', EVERY_SECOND, ({ signal }) => {
@@ -439,22 +439,22 @@ test('jobs that fail, hang or have no function, seen from voters and guests', as
   });
   await observer.finds(nodes, 'healthy JOB_HUNG');
   expect(worker.health().alarms).toHaveLength(1);
-  const { problems } = await observer.during(statusOf('--url', await consoleOf(guest)));
+  const { problems } = await observer.during(statusOf('--url', await consoleOf(learner)));
   for (const _ of ['in time', 'late']) {
     await observer.during(runCommand(problems, 'JOB_HUNG'));
     await service.clock.advance(2000);
     expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
   }
   await service.done(hung.stop());
-  await service.done(guest.schedules.remove('-hangs'));
+  await service.done(learner.schedules.remove('-hangs'));
 
   for (let i = 0; i < 11; i++) worker.schedule(`job ${i}`, { everyMs: 20_000, onError() {} }, fail);
   await observer.finds(nodes, 'healthy JOB_FAILING');
-  expect(guest.health().problems).toMatchObject([{ subject: '', count: 11 }]);
-  expect(await observer.runs(guest, 'JOB_FAILING')).toMatch(/job 10.*exit 0/s);
+  expect(learner.health().problems).toMatchObject([{ subject: '', count: 11 }]);
+  expect(await observer.runs(learner, 'JOB_FAILING')).toMatch(/job 10.*exit 0/s);
 });
 
-test('in a large service every guest learns of a problem, with three small messages a round', async () => {
+test('in a large service every learner learns of a problem, with three small messages a round', async () => {
   const { service, observer, nodes } = await instances(14);
   await service.clock.advance(10_000);
   const send = vi.spyOn(MemoryTransport.prototype, 'send');
@@ -495,7 +495,7 @@ test('instances that are left out, or have a cluster of their own', async () => 
 });
 
 test('a store that fails for a quorum', async () => {
-  const service = new LeasedService({ requireLease: true, everyMs: 2000 });
+  const service = new LeasedService({ everyMs: 2000 });
   const observer = new Observer(service);
   const nodes = [] as Node[];
   const list = [] as string[];
@@ -503,9 +503,12 @@ test('a store that fails for a quorum', async () => {
     nodes.push(...(await service.cluster(1, { voters: 3, ...observer.named(name) }, list)));
   await observer.finds(nodes, 'healthy');
   service.store.fault = 'down';
-  await service.done(nodes[0]!.propose(1));
-  await observer.finds(nodes, 'degraded CHECKPOINT_FAILING LEASE_EXPIRED LEASE_FAILING');
+  await observer.finds(nodes, 'degraded LEASE_EXPIRED LEASE_FAILING');
   service.store.fault = null;
+  service.store.gate = () => Promise.reject(new Error('no room'));
+  await service.done(nodes[0]!.propose(1));
+  await observer.finds(nodes, 'degraded CHECKPOINT_FAILING');
+  service.store.gate = async () => {};
   await observer.finds(nodes, 'healthy');
 });
 
@@ -544,12 +547,13 @@ test('instances that have answered from different states, until that is accepted
 });
 
 test('a single instance that loses its lease, and its successor', async () => {
-  const service = new LeasedService({ requireLease: true, everyMs: 600_000 });
+  const service = new LeasedService({ everyMs: 600_000 });
   const observer = new Observer(service);
   const [old] = await service.cluster(1, observer.named('old'));
   await service.done(old.lock('a', { ttlMs: 90_000 }));
   old.store.fault = 'down';
-  await observer.finds([old], 'degraded LEASE_EXPIRED LEASE_FAILING');
+  await observer.finds([old], 'degraded JOURNAL_FAILING LEASE_EXPIRED LEASE_FAILING');
+  service.store.dropJournalFromLease();
   const [next] = await service.cluster(1, observer.named('next'));
   await observer.finds([next], 'degraded LOCKS_DELAYED');
   await observer.finds([next], 'healthy');

@@ -22,7 +22,8 @@ test('a standby reports no outage while it knows that the holder of the lease ru
   const service = new LeasedService();
   const { lines, logger } = problemLog();
   await service.cluster(1);
-  const [standby] = await service.group(1, { name: 'b', logger });
+  const { sendMessage, takeMessages, ...store } = service.store.connect();
+  const [standby] = await service.group(1, { name: 'b', logger, checkpoint: { store } });
   await service.clock.advance(30_000);
   expect(standby.health().problem).toContain('standby');
   for (let i = 0; i < 120; i++) {

@@ -21,20 +21,20 @@ export const CLIENT_ROLE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'client-bypasses-the-gate',
     'a replaced cluster answers a client',
-    [`${DIR}/client-server`, 'lease?.gate?.before(() => driver) ?? ', ''],
+    [`${DIR}/client-server`, 'lease?.gate.before(() => driver) ?? ', ''],
     SEEDS,
   ),
   bug(
     'client-skips-the-lock-wait',
     'a client gets a lock that the replaced cluster has granted',
     [`${DIR}/lock-permit`, 'waitMs() > 0', 'false'],
-    SEEDS,
+    [DIRECTED, 'its TTL is recorded'],
   ),
   bug(
     'client-ttl-unrecorded',
     "a successor does not wait for a client's long lock",
     [`${DIR}/lock-permit`, 'ttlMs <= this.#ttlMsMax', 'true'],
-    SEEDS,
+    [DIRECTED, 'its TTL is recorded'],
   ),
   bug(
     'client-stays-with-lost-cluster',

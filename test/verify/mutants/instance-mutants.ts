@@ -71,13 +71,21 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'failed-load-starts-empty',
     'a store that cannot be read passes for an empty one',
-    ['library/instances/core/checkpoint-load', "self.state.kind === 'kept' &&", ''],
+    [
+      'library/instances/core/checkpoint-load',
+      "kind === 'loaded') return",
+      "kind === 'loaded' || kind === 'failed') return",
+    ],
     [CHECKPOINTS, 'blocks an empty start'],
   ),
   bug(
     'claim-conflict-ignored',
     'a bootstrap goes on from a checkpoint that has been replaced',
-    ['library/instances/core/joiner', "outcome === 'conflict'", 'false'],
+    [
+      'library/instances/core/joiner',
+      "outcome === 'saved'",
+      "outcome === 'saved' || outcome === 'conflict'",
+    ],
     [TRANSCRIPTS, 'checkpoint.txt'],
   ),
   bug(
@@ -180,7 +188,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     edits: [
       {
         file: 'src/library/instances/core/admit.ts',
-        find: 'token > facts.copy.token',
+        find: 'token > copy.token',
         replace: 'false',
       },
     ],
@@ -188,7 +196,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   },
   {
     name: 'guest-skips-a-gap',
-    trap: 'a guest that missed news goes on with its old table of locks',
+    trap: 'a client that missed news goes on with its old table of locks',
     edits: [
       {
         file: 'src/library/instances/guests/guest.ts',
@@ -196,11 +204,11 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
         replace: 'this.index === 0',
       },
     ],
-    scene: ['test/library/instances/guests.long.test.ts', 'missed news'],
+    scene: ['test/library/instances/clients.long.test.ts', 'missed an update'],
   },
   {
     name: 'guest-denies-a-sent-call',
-    trap: 'a guest reports a call that the leader may have made as not applied',
+    trap: 'a client reports a call that the leader may have made as not applied',
     edits: [
       {
         file: 'src/library/instances/calls/pending-calls.ts',
@@ -208,6 +216,6 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
         replace: "'not-applied'",
       },
     ],
-    scene: ['test/library/instances/guests.long.test.ts', 'sent calls from unsent'],
+    scene: ['test/library/instances/clients.long.test.ts', 'sent calls from unsent'],
   },
 ];

@@ -42,7 +42,11 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'start-without-a-fence',
     'J2: a cluster starts although its fence was not stored',
-    ['library/instances/core/joiner', "(plan.hasJournal && outcome === 'failed')", 'false'],
+    [
+      'library/instances/core/joiner',
+      "outcome === 'saved'",
+      "outcome === 'saved' || outcome === 'failed'",
+    ],
     [JOURNAL, 'until its fence'],
   ),
   bug(
@@ -68,12 +72,6 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
     [JOURNAL, 'only the checkpoint'],
   ),
   bug(
-    'quick-takeover-right-after-an-upgrade',
-    'J5: the lease allows a quick takeover while an instance relies on a renewal from before the journal',
-    [NEXT, '!reliesOnLongRenewal(state, settings)', 'true'],
-    [JOURNAL, 'takeover stays slow'],
-  ),
-  bug(
     'lost-lease-goes-unnoticed',
     'J3: an idle cluster does not save its state into an emptied store',
     ['library/instances/lease/core', 'isOwn && revision < seen.revision', 'false'],
@@ -94,7 +92,7 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'evidence-ends-the-wait',
     'J5: a candidate takes over while the holder may still read',
-    [NEXT, 'journalTimes(durationMs).freshMs * (1 + MARGIN)', '0'],
+    [NEXT, 'leaseTimes(durationMs).freshMs * (1 + MARGIN)', '0'],
     ['test/library/instances/lease-model.long.test.ts', 'schedule of 2 instances'],
   ),
   bug(
@@ -126,7 +124,7 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
     'J7: a voter ends its cluster when no other can start',
     [
       'library/instances/lease/view',
-      'failure === null &&\n      seen?.record.journal !== undefined',
+      'failure === null && seen?.record.journal !== undefined',
       'true',
     ],
     [JOURNAL, 'stays in its cluster'],
@@ -139,8 +137,8 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   ),
   bug(
     'refusal-ends-the-journal',
-    'one refused read turns the journal off',
-    ['library/instances/journal/store', 'throw new Error(JOURNAL_WITHDRAWN)', ''],
+    'a refused read passes for an empty journal',
+    ['library/instances/journal/store', 'throw new Error(JOURNAL_WITHDRAWN)', 'return []'],
     [FAILING, 'refused for two seconds'],
   ),
   bug(
@@ -164,8 +162,14 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'blind-instance-takes-over',
     'an instance that cannot read the journal starts from the checkpoint alone',
-    ['library/instances/host/first-state', '!isReadable && needsJournal()', 'false'],
+    ['library/instances/journal/store', 'throw new Error(JOURNAL_UNAVAILABLE)', 'return []'],
     [JOURNAL, 'cannot read the journal'],
+  ),
+  bug(
+    'joins-without-a-journal',
+    'an instance whose store has no journal becomes ready, and replaces those that work',
+    ['library/instances/core/joiner', 'hasJournal === true && ', ''],
+    [JOURNAL, 'adds the store waits'],
   ),
   bug(
     'last-outcomes-are-not-stored',

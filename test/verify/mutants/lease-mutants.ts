@@ -31,7 +31,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'takeover-at-once',
     'lease, rule 2: a candidate does not wait for the holder to answer',
-    [NEXT, 'last - since < takeoverMs(record, position)', 'false'],
+    [NEXT, 'last - since < waitMs', 'false'],
     SEEDS,
   ),
   bug(
@@ -59,7 +59,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'stale-holder-acknowledges',
     'lease, rule 3: a holder that was paused answers without asking the store',
-    ['library/instances/lease/view', 'isFresh(this.#state) || this.toleratesOutage', 'true'],
+    ['library/instances/lease/view', "'member' && isFresh(this.#state)", "'member'"],
     SEEDS,
   ),
   bug(
@@ -75,10 +75,10 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
     [MODEL, 'with 2 of three'],
   ),
   bug(
-    'required-lease-ignores-outage',
-    'lease, rule 3: a cluster does without the store although the lease is required',
-    ['library/instances/lease/state', 'isRequired || state.role', 'state.role'],
-    ['src/library/instances/lease/core.test.ts', 'acknowledges nothing'],
+    'relayed-lease-outlasts-its-own',
+    'lease, rule 3: an instance relies on the long renewal of a peer with other settings',
+    [CORE, 'Math.min(message.freshMs, this.#settings.freshMs)', 'message.freshMs'],
+    ['src/library/instances/lease/core.test.ts', 'no longer than on its own'],
   ),
   bug(
     'result-skips-the-lease',
@@ -100,7 +100,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
     'successor-grants-at-once',
     'lease, rule 4: locks of the replaced cluster are still held',
     ['library/instances/lease/record', 'Math.max(record.lockWaitMs, record.lockTtlMs)', '0'],
-    SEEDS,
+    [LEASE, 'waits for its longest lock'],
   ),
   bug(
     'lock-precedes-its-record',
@@ -112,7 +112,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
     'replaced-cluster-returns',
     'lease, rule 4: an old cluster takes the lease that its successor has released',
     [CORE, 'if (record.cluster === own.cluster) return false;', 'return false;'],
-    [LEASE, 'saves its state aside'],
+    [LEASE, 'does not take back'],
   ),
   bug(
     'lease-token-ignored',
@@ -123,11 +123,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'reset-blocks-a-bootstrap',
     'lease, rule 5: one dead pod behind a mesh stops the service',
-    [
-      'library/instances/core/peer-table',
-      'isReset && this.#own.lease?.isRequired === true',
-      'false',
-    ],
-    [LEASE, 'only with requireLease'],
+    ['library/instances/core/peer-table', 'isReset && this.#own.leaseMs !== undefined', 'false'],
+    [LEASE, 'only with a store'],
   ),
 ];

@@ -56,8 +56,8 @@ export interface JoinOptions<M extends AnyStateMachine = NoMachine>
   /** Certificates for mutual TLS, in place of the secret. */
   readonly tls?: MemberTls | undefined;
   /**
-   * Keeps the state and the lease: a `postgres://` URL, the path of a directory that all replicas share, or a store with a
-   * lease. Default: `KONTIKI_STORE`.
+   * Keeps the state and the lease: a `postgres://` URL, the path of a directory that all replicas share, or a store
+   * object. Default: `KONTIKI_STORE`.
    */
   readonly store?: string | CheckpointStore | undefined;
   /** The times of the store: `leaseMs`, `everyMs` and `timeoutMs`. */

@@ -123,12 +123,12 @@ export class NodeSource {
     return Math.round(wallOf(this.#node.inspector.clock));
   }
 
-  /** Brings the locks and schedules up to date, which a guest can do without the state. Resolves to whether they are stale. */
+  /** Brings the locks and schedules up to date. Resolves to whether they are stale. */
   #syncTables(): Promise<boolean> {
     return this.#isStaleAfter(() => this.#node.inspector.syncTables(SYNC_MS));
   }
 
-  /** Brings the maps up to date. A guest fetches the state for that. Resolves to whether they are stale. */
+  /** Brings the maps up to date. Resolves to whether they are stale. */
   async #syncState(): Promise<boolean> {
     const node = this.#node;
     const isStale = await this.#isStaleAfter(() => node.read(() => null, { timeoutMs: SYNC_MS }));

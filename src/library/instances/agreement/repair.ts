@@ -28,10 +28,9 @@ export async function keepState(
   keep: NodeId,
   options: CallOptions & { readonly timeoutMs: number },
 ): Promise<void> {
-  const { driver, membership, guest } = replica;
+  const { driver, membership } = replica;
   const until = clock.now() + options.timeoutMs;
   const catchUp = (outcome: Outcome) => call(options, outcome, sink => driver.read(sink));
-  guest.fetchState();
   await catchUp('not-applied');
   const known = [
     driver.id,

@@ -1,6 +1,11 @@
 // The options of an interchangeable instance.
 
-import { checkNumber, invalid, wrongValue } from '../../../core/base/check-options.ts';
+import {
+  checkBoolean,
+  checkNumber,
+  invalid,
+  wrongValue,
+} from '../../../core/base/check-options.ts';
 import { hostOf } from '../../../core/transport/address.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import { checkNodeOptions } from '../../node/open/check-node-options.ts';
@@ -52,13 +57,13 @@ export interface InstanceOptions<M extends AnyStateMachine>
   readonly voters?: 3 | 5;
   /**
    * Any number of instances works, also one or two: a single instance may bootstrap a cluster, and a voter whose address
-   * refuses connections counts as dead at once. Use it with `checkpoint`: without a lease, a proxy or firewall that
+   * refuses connections counts as dead at once. Use it with `checkpoint`: without a store, a proxy or firewall that
    * rejects connections can cause a split brain. Default false.
    */
   readonly anyReplicaCount?: boolean;
   /** A store that keeps the state while no instance runs, and whose lease lets only one cluster run. */
   readonly checkpoint?: CheckpointSettings;
-  /** With false, only the voters and one spare keep the state. The others are guests, on which localRead() and changes() fail. Default true. */
+  /** Has no effect, because every instance keeps the state. False is refused. */
   readonly stateOnEveryInstance?: boolean;
   /** The number of instances needed to bootstrap a cluster. Default 3; 1 with `anyReplicaCount` or localInstances(). */
   readonly foundersMin?: number;
@@ -99,15 +104,21 @@ export function checkInstanceOptions<M extends AnyStateMachine>(options: Instanc
   checkAddressOptions(options);
   checkNumbers(options);
   if (options.checkpoint !== undefined) checkCheckpointSettings(options.checkpoint);
-  for (const name of ['anyReplicaCount', 'stateOnEveryInstance'] as const) {
-    const { [name]: value = false } = options;
-    if (typeof value !== 'boolean') throw wrongValue(name, value, 'true or false');
-  }
+  checkBoolean('anyReplicaCount', options.anyReplicaCount);
+  checkStateOnEveryInstance(options.stateOnEveryInstance);
   checkVersion(options.machine);
   const { role = 'member', onYield = () => {} } = options;
   if (role !== 'member' && role !== 'client')
     throw wrongValue('role', role, "'member' or 'client'");
   if (typeof onYield !== 'function') throw wrongValue('onYield', onYield, 'a function');
+}
+
+function checkStateOnEveryInstance(value: unknown = true): void {
+  if (value === false)
+    throw invalid(
+      "stateOnEveryInstance: false is no longer supported, because every instance keeps the state. Remove the option, which works in a rolling update. For a process without the state, set role: 'client': docs/operate/upgrade.md",
+    );
+  if (value !== true) throw wrongValue('stateOnEveryInstance', value, 'true');
 }
 
 function checkNoRestore(

@@ -12,7 +12,7 @@ import { MapReader } from './map-reader.ts';
 import { mapTooLargeError } from './texts.ts';
 
 export interface ClientLease {
-  readonly gate: LeaseGate | null;
+  readonly gate: LeaseGate;
   readonly mayAcknowledge: boolean;
   readonly lockTerms: LockTerms | undefined;
   /** Also has the TTL recorded in the lease. */
@@ -36,7 +36,7 @@ export class ClientServer {
   constructor(parts: ClientServerParts) {
     const { lease, driver, state, name } = parts;
     this.#parts = parts;
-    this.#caller = lease?.gate?.before(() => driver) ?? driver;
+    this.#caller = lease?.gate.before(() => driver) ?? driver;
     this.#maps = new MapReader(state.maps, name);
   }
 

@@ -87,7 +87,6 @@ export class Connection {
       birth: 1,
       hasState: () => false,
       isCatchingUp: () => false,
-      exposed() {},
     });
     this.#use(0);
   }
@@ -248,7 +247,6 @@ export class Connection {
       links: this.#links,
       driver: { leader: NO_NODE, term: 0 },
       pageChanged: () => this.#parts.clock.endOfTurn(() => this.#steer()),
-      exposed() {},
     });
   }
 

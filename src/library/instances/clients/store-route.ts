@@ -68,10 +68,7 @@ export class StoreRoute {
     const { clock, checkpoint } = parts;
     const { store, leaseMs = CHECKPOINT_DEFAULTS.leaseMs } = checkpoint;
     const leases = new LeaseStore(store, clock, leaseMs);
-    const journal = new JournalStore(store, clock, leaseMs, {
-      isExpected: () => true,
-      changed() {},
-    });
+    const journal = new JournalStore(store, clock, leaseMs);
     const mailboxes = new Mailboxes(store, clock, leaseMs);
     const search = new Poller(clock, () => this.#lookForCluster(leases));
     this.#parts = parts;

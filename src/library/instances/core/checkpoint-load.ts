@@ -1,22 +1,16 @@
-// The look at the checkpoint store that precedes a bootstrap. Without a state of its own, an instance can't bootstrap
-// until it knows what the store holds. With one, it waits only for a while, unless the lease is required or
-// its state is known to be outdated.
+// The load of the stored state that precedes a bootstrap. No cluster starts until its proposer knows what the store holds.
 
 import type { LogIndex } from '../../../core/raft/types.ts';
 import type { CheckpointInfo, CheckpointLoaded } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';
 
-/** The longest that a bootstrap waits for a store that it can do without. */
-export const STORE_WAIT_MS = 10_000;
+/** A load that takes this long is reported. */
+const SLOW_MS = 10_000;
 const RETRY_MS = 2000;
 
 type Load =
   | { readonly kind: 'idle' | 'loading' | 'failed' }
-  | {
-      readonly kind: 'loaded';
-      readonly found: CheckpointInfo | null;
-      readonly hasJournal: boolean;
-    };
+  | { readonly kind: 'loaded'; readonly found: CheckpointInfo | null };
 
 export class CheckpointLoad {
   /** Why the last load failed, or that the present one is slow; null otherwise. */
@@ -35,13 +29,9 @@ export class CheckpointLoad {
     return this.#load.kind === 'loaded' ? this.#load.found : undefined;
   }
 
-  get hasJournal(): boolean {
-    return this.#load.kind === 'loaded' && this.#load.hasJournal;
-  }
-
   /** Whether the next try of a failed load is not due yet. The lease is left to other candidates meanwhile. */
   isBackingOff(passedMs: number): boolean {
-    if (this.#load.kind !== 'failed' || this.#isOptional) return false;
+    if (this.#load.kind !== 'failed') return false;
     this.#sinceChangeMs += passedMs;
     return this.#sinceChangeMs < RETRY_MS;
   }
@@ -50,11 +40,10 @@ export class CheckpointLoad {
   poll(passedMs: number, ownIndex: LogIndex): boolean {
     const self = this.#self;
     const { kind } = this.#load;
-    if (self.settings.hasCheckpoints !== true || kind === 'loaded') return true;
+    if (self.lease === null || kind === 'loaded') return true;
     this.#sinceChangeMs += passedMs;
-    const isSlow = kind === 'loading' && this.#sinceChangeMs >= STORE_WAIT_MS;
+    const isSlow = kind === 'loading' && this.#sinceChangeMs >= SLOW_MS;
     if (isSlow) this.problem ??= 'the store has not answered yet';
-    if (this.#isOptional && (kind === 'failed' || isSlow)) return true;
     if (kind === 'idle' || kind === 'failed') {
       this.#change({ kind: 'loading' });
       self.emit({ kind: 'loadCheckpoint', attempt: ++this.#attempt, ownIndex });
@@ -66,9 +55,7 @@ export class CheckpointLoad {
     if (result.attempt !== this.#attempt || this.#load.kind !== 'loading') return;
     this.problem = result.problem;
     this.#change(
-      result.problem === null
-        ? { kind: 'loaded', found: result.found, hasJournal: result.hasJournal === true }
-        : { kind: 'failed' },
+      result.problem === null ? { kind: 'loaded', found: result.found } : { kind: 'failed' },
     );
   }
 
@@ -81,16 +68,6 @@ export class CheckpointLoad {
   /** Drops a load that was made under a lease which the instance no longer holds. */
   invalidate(): void {
     if (this.#load.kind !== 'failed') this.#change({ kind: 'idle' });
-  }
-
-  get #isOptional(): boolean {
-    const self = this.#self;
-    return (
-      self.state.kind === 'kept' &&
-      self.stateRank === 'current' &&
-      self.lease?.view.needsJournal !== true &&
-      self.settings.lease?.isRequired !== true
-    );
   }
 
   #change(load: Load): void {

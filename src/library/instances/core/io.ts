@@ -12,7 +12,7 @@ import type { Random } from '../../../core/base/clock.ts';
 import type { MemberRecord, MembershipVersion } from '../../../core/members/address-book.ts';
 import type { Proposal } from '../../../core/members/io.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import type { CheckpointVersion, LeaseOptions } from '../../stores/checkpoint-options.ts';
+import type { CheckpointVersion } from '../../stores/checkpoint-options.ts';
 import type { LeaseWait } from '../lease/io.ts';
 import type { Holder } from '../lease/record.ts';
 import type { StateEvent } from './local-state.ts';
@@ -34,10 +34,8 @@ export interface InstanceSettings
   readonly holdsUpgrade?: boolean;
   /** A voter whose address refuses connections counts as dead at once. Default false. */
   readonly trustsRefusals?: boolean;
-  /** There is a checkpoint store. Default false. */
-  readonly hasCheckpoints?: boolean;
-  /** Set if the store has a lease. */
-  readonly lease?: LeaseOptions | undefined;
+  /** The duration of the lease. Set if there is a checkpoint store. */
+  readonly leaseMs?: number | undefined;
   /** The host name of the machine, whatever the instance is called. */
   readonly hostName?: string;
   /** The option `leaseReads`. Default false. */
@@ -51,9 +49,9 @@ export interface Facts {
   readonly now: number;
   /** Milliseconds since 1970. */
   readonly wall: number;
-  /** The newest membership in the log or, on a guest, the last one that it received. */
+  /** The newest membership in the log. */
   readonly membership: MembershipVersion;
-  /** The first index of the replica's cluster; 0 until it has that cluster's state, or is its guest. */
+  /** The first index of the replica's cluster; 0 until it has that cluster's state. */
   readonly firstIndex: LogIndex;
   readonly hasLeader: boolean;
   readonly copy: StateCopy;
@@ -61,14 +59,16 @@ export interface Facts {
   readonly followers: readonly Follower[] | null;
   /** The instance's last save of a checkpoint has succeeded. */
   readonly savesCheckpoints?: boolean;
-  /** Only needed with a lease: the leader, the voters to which a link is up, and the longest TTL in the lock table. */
+  /** Only needed with a store: the leader, the voters to which a link is up, and the longest TTL in the lock table. */
   readonly leader?: NodeId;
   readonly linked?: readonly NodeId[];
   readonly lockTtlMs?: number;
   /** A member whose state the leader must take, which it can give only as the leader. */
   readonly neededVoter?: NodeId | undefined;
-  /** Omitted unless the cluster writes a journal. `current`: this instance has found its cluster's records there. */
-  readonly journal?: 'current' | 'unknown' | undefined;
+  /** The store has shown that it keeps a journal. */
+  readonly hasJournal?: boolean;
+  /** This instance has found its cluster's records in the journal. */
+  readonly isJournalCurrent?: boolean;
 }
 
 export interface Follower {
@@ -100,7 +100,7 @@ export interface HolderChecked {
   readonly isGone: boolean;
 }
 
-/** With a journal, `index` and `token` are those of its end. */
+/** `index` and `token` are those of the journal's end. */
 export interface CheckpointInfo extends CheckpointVersion, StateCopy {
   /** The cluster format version that its state may depend on. */
   readonly formats: number;
@@ -112,11 +112,9 @@ export interface CheckpointLoaded {
   /** Null if the store is empty, or the load has failed. */
   readonly found: CheckpointInfo | null;
   readonly problem: string | null;
-  /** The journal was read, and a cluster of a format that has one must continue it. */
-  readonly hasJournal?: boolean;
 }
 
-/** `conflict`: the store has a newer checkpoint or record of the journal than was loaded. */
+/** `conflict`: the store has a newer checkpoint, or a later record of the journal than was loaded. */
 export type SaveOutcome = 'saved' | 'conflict' | 'failed';
 
 export type Input =
@@ -137,8 +135,6 @@ export type Input =
   | { readonly kind: 'confirmed'; readonly rival: number }
   /** The cluster has removed the replica. */
   | { readonly kind: 'removed' }
-  /** The application has made a call that reads the state. */
-  | { readonly kind: 'needsState' }
   | { readonly kind: 'leave' };
 
 export interface BootstrapPlan {
@@ -150,8 +146,8 @@ export interface BootstrapPlan {
   readonly formats: number;
   /** The source of the first state: the instance itself, the checkpoint that it loaded, or nothing after a loss. */
   readonly source: 'memory' | 'checkpoint' | 'lost';
-  /** The claim is a fence in the journal, and the locks that are held stay valid. */
-  readonly hasJournal: boolean;
+  /** With a store, the locks that are held stay valid. */
+  readonly hasStore: boolean;
 }
 
 export type RestartReason = 'refused' | 'removed' | 'lost' | 'stopped' | 'yielded' | 'replaced';
@@ -165,12 +161,8 @@ export type Effect =
   | { readonly kind: 'restart'; readonly reason: RestartReason; readonly isStored: boolean }
   /** The checkpoint's state is needed only if it is newer than `ownIndex`. */
   | { readonly kind: 'loadCheckpoint'; readonly attempt: number; readonly ownIndex: LogIndex }
-  /** Save the plan's first state as a new generation, unless the store has something newer than `replacesUpTo`. */
-  | {
-      readonly kind: 'claim';
-      readonly plan: BootstrapPlan;
-      readonly replacesUpTo: CheckpointVersion;
-    }
+  /** Append the new cluster's fence, unless the journal has changed since the load (J2). */
+  | { readonly kind: 'claim'; readonly plan: BootstrapPlan }
   /** Bootstrap a cluster: restart the replica with the plan's state as the first snapshot. */
   | { readonly kind: 'bootstrap'; readonly plan: BootstrapPlan }
   | Proposal
@@ -190,9 +182,15 @@ export type Effect =
 
 /** The reason why an instance is not part of a working cluster. */
 export type WaitReason =
-  | { readonly code: 'entering' | 'founding' }
+  | { readonly code: 'entering' | 'founding' | 'journal' }
   | {
-      readonly code: 'unlisted' | 'unlistedCluster' | 'oldCluster' | 'disagree' | 'voters';
+      readonly code:
+        | 'unlisted'
+        | 'unlistedCluster'
+        | 'oldCluster'
+        | 'noJournal'
+        | 'disagree'
+        | 'voters';
       readonly addresses: readonly string[];
     }
   | {

@@ -61,7 +61,7 @@ export class SplitBrainResolver {
     const own = self.lease?.view.standing;
     if (own !== undefined && rival.lease !== undefined) {
       if (self.isReplaced(rival) || own === 'unknown' || rival.lease === 'unknown') return false;
-      if ((own === 'none') !== (rival.lease === 'none')) return own === 'none';
+      if (rival.lease === 'none') return false;
     }
     return byAge(rival, { founded, promisedCluster: self.promisedCluster }) < 0;
   }

@@ -46,7 +46,7 @@ export interface InstanceStatus {
   readonly list: readonly string[];
   /** The instance asks everyone on its list to promise to bootstrap the cluster `promisedCluster`. */
   readonly proposes: boolean;
-  /** Whether the instance holds or wants the replicated state. An instance that does neither may be a guest. */
+  /** Whether the instance holds the replicated state. Only a guest says `unwanted`. */
   readonly state: 'held' | 'wanted' | 'unwanted';
   /** The state that the instance kept from an earlier cluster; zeros on a member. */
   readonly copy: StateCopy;
@@ -66,8 +66,8 @@ export interface InstanceStatus {
   readonly checkpointProblem?: string;
   /** Why the instance does not get the lease, which it needs to bootstrap a cluster. */
   readonly leaseWait?: LeaseWait;
-  /** Omitted unless the instance is in a cluster that uses the lease. */
-  readonly lease?: LeaseStanding;
+  /** Omitted unless the instance has a store and is in a cluster. `none`: it runs release 0.13, and works without the lease. */
+  readonly lease?: LeaseStanding | 'none';
   /** Clusters whose lease has passed to another. */
   readonly replaced?: readonly number[];
 }
@@ -75,6 +75,14 @@ export interface InstanceStatus {
 /** Whether the instance's release or cluster has a format that this release does not write. */
 export function isTooOld({ reads, formats = reads }: InstanceStatus): boolean {
   return Math.min(reads, formats) < FORMATS_MIN;
+}
+
+/** From this format on, an instance that has a store always writes its journal. */
+const FORMATS_WITH_JOURNAL = 14;
+
+/** Whether the member is known to use the lease and the journal of a store. */
+export function requiresJournal({ lease, reads }: InstanceStatus): boolean {
+  return lease !== undefined && reads >= FORMATS_WITH_JOURNAL;
 }
 
 export const NO_COPY: StateCopy = { index: 0, token: 0 };

@@ -1,4 +1,4 @@
-// A leader's next step. Node 1 leads, 1 to 3 vote, 4 is the spare and 5 a guest.
+// A leader's next step. Node 1 leads, 1 to 3 vote, 4 is a learner, and 5 a guest that the previous release has admitted.
 
 import { expect, test } from 'vitest';
 import { AddressBook, EMPTY_CONFIG } from '../../../core/members/address-book.ts';
@@ -72,11 +72,10 @@ const PAGE = {
 const BEHIND = { isCaughtUp: false };
 const DEAD = { ...BEHIND, unlinkedMs: 5000 };
 
-test('a guest gets the state when it asks, or when a keeper leaves or is out of reach', () => {
-  expect(changesFor({})).toBe(null);
-  expect(changesFor({}, { 5: { state: 'wanted' } })).toEqual(['addLearner 5']);
-  expect(changesFor({}, { 2: { isLeaving: true } })).toEqual(['addLearner 5']);
-  expect(changesFor({ 4: DEAD })).toEqual(['addLearner 5']);
+test('a guest becomes a learner unless it is out of reach, and is removed when it leaves', () => {
+  expect(changesFor({}, { 5: { state: 'unwanted' } })).toEqual(['addLearner 5']);
+  expect(changesFor({ 5: DEAD })).toBe(null);
+  expect(changesFor({}, { 5: { isLeaving: true } })).toEqual([]);
 });
 
 test('a new leader goes on counting the silence of a dead voter', () => {
@@ -88,7 +87,6 @@ test('a leaving voter keeps its vote while its successor catches up, but not for
   expect([after(0), after(1000)]).toEqual([null, ['remove 2']]);
 });
 
-test('a new guest waits while a keeper catches up, for a minute at most', () => {
-  const after = (ms: number) => changesFor({ 4: BEHIND }, { 6: {} }, ms);
-  expect([changesFor({}, { 6: {} }), after(0), after(60_000)]).toEqual([[], null, []]);
+test('a new instance becomes a learner, also while another catches up', () => {
+  expect(changesFor({ 4: BEHIND, 5: DEAD }, { 6: {} })).toEqual(['addLearner 6']);
 });

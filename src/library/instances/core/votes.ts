@@ -32,7 +32,7 @@ export function nextStep(
   const viewsOf = (some: ReadonlyMap<NodeId, unknown>) =>
     followers.filter(({ id }) => some.has(id)).map(one => viewOf(self, membership, one));
   const instances = viewsOf(membership.members);
-  const entry = admit(self, facts, instances, viewsOf(membership.guests));
+  const entry = admit(self, facts, viewsOf(membership.guests));
   if (entry !== null || awaitsSuccessors(self, instances)) return entry;
   const nextLeader = instances.find(
     instance => instance.votes && instance.isCaughtUp && !instance.isDeparting,

@@ -15,7 +15,6 @@ test('calls wait in order while a new replica would refuse them as overloaded', 
     guest: { leader: NO_NODE, index: 0, page: null },
     driver: { ...callerOf(({ data }) => void sent.push(...data)), whenApplied() {} },
     hasState: () => true,
-    exposed() {},
   });
   for (const byte of [1, 2]) calls.caller.propose(Uint8Array.of(byte), IGNORING_SINK);
   await clock.advance(2000);

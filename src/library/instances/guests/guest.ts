@@ -1,4 +1,4 @@
-// A guest's copy of what the leader sends it: the membership, and the tables of locks and schedules. All of it is
+// A client's copy of what the leader sends it: the membership, and the tables of locks and schedules. All of it is
 // committed, so a deposed leader's updates can be stale but not wrong.
 
 import type { Clock } from '../../../core/base/clock.ts';
@@ -16,8 +16,6 @@ export interface GuestParts {
   /** A leader that is silent for this long no longer counts as the leader. */
   readonly silentMs: number;
   pageChanged(): void;
-  /** The application can now see the tables as of this index. */
-  exposed(index: LogIndex): void;
 }
 
 const NEVER = Number.NEGATIVE_INFINITY;
@@ -75,7 +73,6 @@ export class Guest {
     this.index = index;
     this.#hasGap = false;
     this.#askedAt = NEVER;
-    this.#parts.exposed(index);
     this.#parts.state.tables.loadShared(index, image);
   }
 
@@ -98,7 +95,6 @@ export class Guest {
     for (const note of notes) {
       if (note.index <= this.index) continue;
       this.index = note.index;
-      this.#parts.exposed(note.index);
       this.#parts.state.tables.applyShared(note);
     }
   }

@@ -96,7 +96,6 @@ export const isValidGuestMessage = union('kind', {
   leaseAnswer: {
     askedAt: number,
     freshMs: number,
-    downMs: number,
     grantTtlMs: whole,
     lockWaitMs: nullable(whole),
     replaced: listOf(whole),

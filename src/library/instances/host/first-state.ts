@@ -5,7 +5,6 @@ import type { Log } from '../../../core/base/log.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
 import type { BackupHeader } from '../../node/backups/format.ts';
 import { withAdvice } from '../../node/backups/store-calls.ts';
-import type { CheckpointVersion } from '../../stores/checkpoint-options.ts';
 import { replayLossText } from '../agreement/texts.ts';
 import { PROBLEM_LENGTH_MAX } from '../base/store-calls.ts';
 import type { BootstrapPlan, CheckpointLoaded, SaveOutcome } from '../core/io.ts';
@@ -20,22 +19,14 @@ import {
   restoreState,
   type StoredState,
 } from '../journal/stored-state.ts';
-import {
-  gapText,
-  JOURNAL_UNAVAILABLE,
-  JOURNAL_UNREADABLE,
-  lostCommandText,
-  unrecordedRefusalText,
-} from '../journal/texts.ts';
-import { infoOf, streamOf } from '../state/checkpoint-format.ts';
+import { gapText, lostCommandText, unrecordedRefusalText } from '../journal/texts.ts';
+import { infoOf } from '../state/checkpoint-format.ts';
 import type { Checkpoints } from '../state/checkpoints.ts';
 import { clusterOf } from '../state/kept-state.ts';
 
 export interface FirstStateHost extends Omit<RestoreHost, 'discarding'> {
   readonly checkpoints: Checkpoints;
-  /** Null if the store has no journal methods. */
-  readonly journal: JournalStore | null;
-  readonly writesJournal: boolean;
+  readonly journal: JournalStore;
   /** The lease says that the last cluster has left writes in the journal. */
   needsJournal(): boolean;
   /** Describes the state of this standby, if its cluster has stopped in an orderly way. */
@@ -61,22 +52,17 @@ export class FirstState {
 
   /** Reads and verifies the stored state, and keeps it if it is newer than `ownIndex`. Never rejects. */
   async load(ownIndex: LogIndex): Promise<Omit<CheckpointLoaded, 'kind' | 'attempt'>> {
-    const { journal, checkpoints, writesJournal, needsJournal, isStopped, alarm } = this.#host;
+    const { journal, checkpoints, needsJournal, isStopped, alarm } = this.#host;
     const load = ++this.#loads;
     try {
       const loaded =
         (await this.#followedState()) ??
         (await loadState(journal, needsImage => checkpoints.read(needsImage), ownIndex));
-      const isReadable = journal?.isAvailable === true;
-      if (!isReadable && needsJournal()) throw new Error(JOURNAL_UNREADABLE);
-      if (!isReadable && writesJournal) throw new Error(JOURNAL_UNAVAILABLE);
       if (load === this.#loads) {
         this.#wasOrderly = !needsJournal();
         this.#loaded = loaded;
       }
-      const hasJournal =
-        isReadable && (writesJournal || loaded.entries.length > 0 || needsJournal());
-      return { found: loaded.info, problem: null, hasJournal };
+      return { found: loaded.info, problem: null };
     } catch (error) {
       const problem = messageOf(withAdvice(error, 'checkpoint')).slice(0, PROBLEM_LENGTH_MAX);
       if (problem !== this.#problem && !isStopped())
@@ -90,7 +76,7 @@ export class FirstState {
   async #followedState(): Promise<StoredState | null> {
     const { journal, machine, handedOver } = this.#host;
     if (handedOver() === null || machine.lastCommandIndex > 0) return null;
-    const head = await journal!.head();
+    const head = await journal.head();
     const header = handedOver();
     if (header?.cluster !== head.cluster || header.index !== head.last) return null;
     return {
@@ -104,17 +90,12 @@ export class FirstState {
     };
   }
 
-  /** Succeeds only if the store has nothing newer than what was loaded. Never rejects. */
-  async claim(plan: BootstrapPlan, replacesUpTo: CheckpointVersion): Promise<SaveOutcome> {
-    const { checkpoints, journal, machine, log, alarm, checkpointWasLost } = this.#host;
+  /** Appends the fence (J2). Succeeds only if the journal has nothing newer than what was loaded. Never rejects. */
+  async claim(plan: BootstrapPlan): Promise<SaveOutcome> {
+    const { journal, machine, log, alarm, checkpointWasLost } = this.#host;
     const { checkpoint, head, gap } = this.#loaded!;
-    if (!plan.hasJournal) {
-      const image = () =>
-        plan.source === 'checkpoint' ? streamOf(checkpoint!.image) : machine.snapshot().content();
-      return checkpoints.claim(plan, image, replacesUpTo);
-    }
     try {
-      if (!(await journal!.append({ ...fenceAfter(head, plan.cluster), entries: [] })))
+      if (!(await journal.append({ ...fenceAfter(head, plan.cluster), entries: [] })))
         return 'conflict';
       if (gap !== null && (plan.source !== 'memory' || machine.applied.index < gap.last))
         (checkpoint === null ? checkpointWasLost : alarm)(gapText(gap));

@@ -89,7 +89,7 @@ export class Instance implements InstanceReplica {
     this.driver = this.#createDriver();
     this.guest = {
       read: this.driver.readTables,
-      fetchState: () => this.#fetchState(),
+      lacksState: () => this.#lacksState,
       pastIndex: () => this.#store?.standby?.pastIndex ?? pastIndex(this.#core.state),
     };
   }
@@ -126,10 +126,6 @@ export class Instance implements InstanceReplica {
     return this.#store?.lockDelay(ttlMs) ?? null;
   }
 
-  saveRunStart(due: number, isAtMostOnce: boolean): Promise<void> | null {
-    return this.#store?.saveRunStart(due, isAtMostOnce) ?? null;
-  }
-
   isStoreDown(): boolean {
     return this.#store?.isDown === true;
   }
@@ -157,8 +153,7 @@ export class Instance implements InstanceReplica {
       log('warn', STOPS_WITHOUT_STORE);
       void this.kill();
     };
-    const outage =
-      this.#store?.journal && whenLasting(this.#clock, () => this.isStoreDown(), giveUp);
+    const outage = this.#store && whenLasting(this.#clock, () => this.isStoreDown(), giveUp);
     await this.driver.closed;
     deadline.cancel();
     outage?.cancel();
@@ -225,14 +220,9 @@ export class Instance implements InstanceReplica {
     });
   }
 
-  #fetchState(): boolean {
-    if (this.#core.status.state === 'unwanted') this.#step({ kind: 'needsState' });
-    return this.#lacksState;
-  }
-
   get #lacksState(): boolean {
     if (this.#incarnation?.isStateReplaced) return true;
-    return !isReadable(this.#core.state, this.driver.appliedIndex);
+    return !isReadable(this.#core.state);
   }
 
   get #waitsFor(): string | null {
@@ -275,7 +265,7 @@ export class Instance implements InstanceReplica {
           this.#step({ ...effect, ...result, kind: 'checkpointLoaded' }),
         );
       case 'claim':
-        return void this.#store!.firstState.claim(effect.plan, effect.replacesUpTo).then(outcome =>
+        return void this.#store!.firstState.claim(effect.plan).then(outcome =>
           this.#step({ kind: 'claimed', plan: effect.plan, outcome }),
         );
       case 'bootstrap':
@@ -305,7 +295,7 @@ export class Instance implements InstanceReplica {
         this.#store?.standbyServer?.stopTaking();
         if (this.#store?.standbyServer?.isBusy || !this.#agreement.mayStop())
           return this.#tickWithin(BUSY_POLL_MS);
-        return void this.#finish(null, !effect.isRemoved || this.#core.savesForLeader);
+        return void this.#finish(null, !effect.isRemoved);
       default:
         return unreachable(effect);
     }
@@ -330,7 +320,7 @@ export class Instance implements InstanceReplica {
     store?.tick();
     const { membership } = this.#incarnation;
     const { id } = this.driver;
-    const isListed = membership.members.has(id) || membership.guests.has(id);
+    const isListed = membership.members.has(id);
     const hasJoined =
       this.#core.status.founded !== 0 && isListed && store?.mayAcknowledge !== false;
     if (hasJoined || store?.standby?.leader) this.#settleReady.resolve();
@@ -341,9 +331,7 @@ export class Instance implements InstanceReplica {
   // -------------------------------------------------------------------------- replicas
 
   async #listen([address, ...others]: readonly string[]): Promise<void> {
-    const wasAsked = this.#core !== undefined && this.#core.status.state !== 'unwanted';
     this.#core = new InstanceCore({ ...this.#parts.settings, address: address! });
-    if (wasAsked || this.#parts.needsState) this.#step({ kind: 'needsState' });
     await this.#port.close();
     try {
       await this.#startIncarnation(null);
@@ -375,15 +363,13 @@ export class Instance implements InstanceReplica {
           this.#tickWithin(0);
           this.#parts.events.leaderChanged(leader, term);
         },
-        membershipChanged: () => this.#tickWithin(0),
         stateChanged: event => this.#core.step(event),
         restoring: () => this.#store?.standby?.stopFollowing() ?? null,
         commitLimit: journal && ((...args) => journal.commitLimit(...args)),
-        needsState: () => this.#fetchState(),
         report: () => (this.#switching === null ? this.report() : null),
         heard: status => this.#step({ kind: 'status', status }),
         leaseMessage: (from, message) =>
-          this.#store?.lease?.step({ kind: 'received', from, message }),
+          this.#store?.lease.step({ kind: 'received', from, message }),
         removed: () => this.#step({ kind: 'removed' }),
         mayBeStandby: node => this.mayBeStandby(node),
         standbys: () => this.#store?.standbyReleases,
@@ -450,7 +436,7 @@ export class Instance implements InstanceReplica {
     const { driver } = this.#incarnation.replica;
     this.#switching = driver.closed
       .then(() => {
-        this.#core.step({ kind: 'stopped', appliedIndex: driver.appliedIndex });
+        this.#core.step({ kind: 'stopped' });
         return startNext();
       })
       .then(

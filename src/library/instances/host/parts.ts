@@ -23,8 +23,6 @@ export interface InstanceParts extends IncarnationParts {
   readonly handOverMs: number;
   readonly compareMs: number;
   readonly checkpoint: CheckpointSettings | undefined;
-  /** The instance is never a guest. */
-  readonly needsState: boolean;
   readonly events: ReplicaEvents;
   /** Reports a problem that needs an operator, even when there is no logger. */
   alarm(text: string): void;

@@ -3,7 +3,7 @@
 import { nodeLabel } from '../../../core/base/node-label.ts';
 import type { MembershipVersion } from '../../../core/members/address-book.ts';
 import { unreachable } from '../../../core/raft/assert.ts';
-import { oldClusterText } from '../base/old-cluster.ts';
+import { noJournalText, oldClusterText } from '../base/old-cluster.ts';
 import type { InstanceSettings, RestartReason, WaitReason } from '../core/io.ts';
 import type { InstanceStatus } from '../core/status.ts';
 import { leaseWaitText } from '../lease/texts.ts';
@@ -18,7 +18,7 @@ export const RESTART_REASONS: Readonly<Record<RestartReason, string>> = {
     'another cluster has taken over the lease in the checkpoint store, and may lack the latest writes of this one. This one was blocked, paused or cut off for longer than checkpoint.leaseMs',
 };
 
-/** With a journal that has all writes. */
+/** With a store. */
 export const STORED_RESTART_REASONS: Readonly<Partial<Record<RestartReason, string>>> = {
   lost: 'the cluster has lost its quorum, and the next one continues from the journal',
   replaced:
@@ -33,8 +33,7 @@ export function standbyLoadingText(problem: string | null): string {
 }
 
 export const STATE_LOST =
-  'only guests survived the previous cluster, so the new cluster starts with an empty state machine and empty maps. ' +
-  'The options `checkpoint` and `stateOnEveryInstance` prevent this.';
+  'no instance with the state has survived the previous cluster, so the new cluster starts with an empty state machine and empty maps. The option `checkpoint` prevents this.';
 
 export const STATE_PARTIAL =
   'the previous cluster ended while this instance was fetching the state, and no survivor has more of it. ' +
@@ -44,9 +43,8 @@ export function roleText(
   { cluster, members, guests, config: { voters } }: MembershipVersion,
   id: number,
 ): string {
-  const without = guests.has(id) ? 'is a guest' : 'does not vote';
-  const role = voters.includes(id) ? 'votes' : without;
-  return `cluster ${cluster}: ${voters.length} of ${members.size + guests.size} instances vote; this one, ${nodeLabel(id, (members.get(id) ?? guests.get(id))?.instance?.host)}, ${role}.`;
+  const role = voters.includes(id) ? 'votes' : 'does not vote';
+  return `cluster ${cluster}: ${voters.length} of ${members.size + guests.size} instances vote; this one, ${nodeLabel(id, members.get(id)?.instance?.host)}, ${role}.`;
 }
 
 export function splitBrainText({ address }: InstanceStatus): string {
@@ -55,7 +53,7 @@ export function splitBrainText({ address }: InstanceStatus): string {
 
 export function alarmText(rival: InstanceStatus, yields: boolean): string {
   const next = yields ? 'This cluster merges into that one' : 'That cluster merges into this one';
-  return `${splitBrainText(rival)}. ${next}, provided that the discovery of each lists the other. Make sure that discovery lists every running instance of this deployment and no other, and use a store with a lease: docs/guide/instances.md#split-brain`;
+  return `${splitBrainText(rival)}. ${next}, provided that the discovery of each lists the other. Make sure that discovery lists every running instance of this deployment and no other, and use a store: docs/guide/instances.md#split-brain`;
 }
 
 export function leftOutText(addresses: readonly string[]): string {
@@ -90,11 +88,15 @@ export function waitText(
       return `a cluster of this service has contacted it from ${names}, but its discovery lists no instance of that cluster. It waits until the two lists agree`;
     case 'oldCluster':
       return oldClusterText(`the cluster at ${names}`);
+    case 'noJournal':
+      return noJournalText(`the cluster at ${names}`);
+    case 'journal':
+      return 'it has found a cluster, and joins once the checkpoint store has shown its lease and its journal. If this lasts, check that all instances have the same store';
     case 'lease':
       if (wait.refusing.length === 0) return leaseWaitText(wait.lease);
       return `${leaseWaitText(wait.lease)} (these listed addresses refuse or reset connections: ${wait.refusing.join(', ')})`;
     case 'tooFew':
-      return `a new cluster needs ${own.foundersMin} instances, and only these are listed: ${names}${refusingText(wait.refusing)}. To run fewer, give the service a store with a lease: docs/guide/instances.md#one-or-two-replicas`;
+      return `a new cluster needs ${own.foundersMin} instances, and only these are listed: ${names}${refusingText(wait.refusing)}. To run fewer, give the service a store: docs/guide/instances.md#one-or-two-replicas`;
     case 'checkpoint':
       return `a new cluster starts from the checkpoint, which the instance at ${wait.address} can't load: ${wait.problem}`;
     case 'noAnswer':
@@ -106,7 +108,7 @@ export function waitText(
     case 'voters':
       if (wait.addresses.length === 0)
         return 'its cluster has no leader, although the remaining voters answer. They may be overloaded';
-      return `its cluster has no leader. Silent voters (${names}) count as dead once they are unlisted for ${own.lostAfterMs} ms, or at once with a journal. ${UNLIST}`;
+      return `its cluster has no leader. Silent voters (${names}) count as dead once they are unlisted for ${own.lostAfterMs} ms, or at once with a store. ${UNLIST}`;
     default:
       return unreachable(wait);
   }

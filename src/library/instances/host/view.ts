@@ -6,8 +6,10 @@ import type { NodeId } from '../../../core/raft/types.ts';
 import type { NodeReport } from '../../../core/replica/replica.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import type { Agreement } from '../agreement/agreement.ts';
+import { noJournalText } from '../base/old-cluster.ts';
 import type { InstanceCore } from '../core/core.ts';
 import type { Facts } from '../core/io.ts';
+import { JOURNAL_UNAVAILABLE } from '../journal/texts.ts';
 import type { Incarnation } from '../replica/incarnation.ts';
 import type { InstanceParts } from './parts.ts';
 import type { StoreHost } from './store-host.ts';
@@ -29,12 +31,16 @@ export interface InstanceView {
 
 /** The input of the core's tick. It brings the lease up to date first. */
 export function factsOf({ incarnation, store, agreement }: InstanceView): Facts {
-  const journal = store?.journal?.fact;
-  const isSaved = journal === 'current' || !!store?.standby?.caller;
+  const isJournalCurrent = store?.journal.isCurrent === true;
+  const isSaved = isJournalCurrent || !!store?.standby?.caller;
   const savesCheckpoints = isSaved || store?.checkpoints.isWorking === true;
-  const leaseFacts = store?.lease?.sync() && incarnation.leaseFacts;
+  const leaseFacts = store?.lease.sync() && {
+    ...incarnation.leaseFacts,
+    hasJournal: store.hasJournal,
+    isJournalCurrent,
+  };
   const { neededVoter } = agreement;
-  const facts = { ...incarnation.facts, ...leaseFacts, savesCheckpoints, journal, neededVoter };
+  const facts = { ...incarnation.facts, ...leaseFacts, savesCheckpoints, neededVoter };
   if (agreement.departure.delaysLeave) facts.followers = null;
   return facts;
 }
@@ -76,6 +82,9 @@ export function waitOf(
   const { wait, status } = core;
   if (store?.standby?.leader) return STANDBY_SERVED;
   if (wait === null) return null;
+  if (wait.code === 'journal' && store!.lacksJournal) return JOURNAL_UNAVAILABLE;
+  if (store?.isStandby && store.lease.view.isHeldWithoutJournal)
+    return noJournalText('the cluster that holds the lease');
   if (store?.standbyKind === 'loading') return standbyLoadingText(store.standby!.problem);
   return source.problem ?? waitText(wait, { ...settings, address: status.address });
 }

@@ -4,45 +4,41 @@ import type { Clock } from '../../../core/base/clock.ts';
 import type { CheckpointStore, JournalRecord } from '../../stores/checkpoint-options.ts';
 import { StoreCalls } from '../base/store-calls.ts';
 import { type DecodedRecord, decodeRecord, EMPTY_HEAD, encodeRecord } from './record.ts';
-import { JOURNAL_WITHDRAWN } from './texts.ts';
+import { JOURNAL_UNAVAILABLE, JOURNAL_WITHDRAWN } from './texts.ts';
 
 /** A call gets more time for its data, as over a slow link. */
 const BYTES_PER_MS = 1000;
 const PAGE_MS = 10_000;
-
-export interface JournalWatcher {
-  /** Whether the lease says that the store has a journal. */
-  isExpected(): boolean;
-  /** Called when `isAvailable` has changed. */
-  changed(): void;
-}
 
 export class JournalStore {
   readonly #store: CheckpointStore;
   readonly #clock: Clock;
   readonly #leaseMs: number;
   readonly #calls: StoreCalls;
-  readonly #watcher: JournalWatcher;
-  /** `present` is final: a journal that can no longer be read is an outage of the store. */
+  /** `present` is final. */
   #journal: 'unknown' | 'absent' | 'present' = 'unknown';
   #nextProbeAt = 0;
 
-  constructor(store: CheckpointStore, clock: Clock, leaseMs: number, watcher: JournalWatcher) {
+  constructor(store: CheckpointStore, clock: Clock, leaseMs: number) {
     this.#store = store;
     this.#clock = clock;
     this.#leaseMs = leaseMs;
     this.#calls = new StoreCalls(clock, leaseMs);
-    this.#watcher = watcher;
   }
 
-  /** False while the store says that it can't keep a journal. */
-  get isAvailable(): boolean {
-    return this.#journal !== 'absent';
+  /** The store has shown a journal. */
+  get isPresent(): boolean {
+    return this.#journal === 'present';
+  }
+
+  /** The store says that it can't keep a journal. */
+  get isAbsent(): boolean {
+    return this.#journal === 'absent';
   }
 
   /** Called regularly. Asks for the journal until the store has shown one. */
   async probe(): Promise<void> {
-    if (this.#journal === 'present' || this.#clock.now() < this.#nextProbeAt) return;
+    if (this.isPresent || this.#clock.now() < this.#nextProbeAt) return;
     this.#nextProbeAt = Number.POSITIVE_INFINITY;
     await this.head().catch(() => {});
     this.#nextProbeAt = this.#clock.now() + this.#leaseMs / 2;
@@ -72,7 +68,7 @@ export class JournalStore {
   async append(record: DecodedRecord): Promise<boolean> {
     const encoded = encodeRecord(record);
     const isSaved: unknown = await this.#calls.limited(
-      signal => this.#store.appendJournal!(encoded, { signal }),
+      signal => this.#store.appendJournal(encoded, { signal }),
       encoded.data.length / BYTES_PER_MS,
     );
     if (typeof isSaved === 'boolean') return isSaved;
@@ -87,7 +83,7 @@ export class JournalStore {
 
   /** Never rejects: the next checkpoint prunes again. */
   async prune(before: number): Promise<void> {
-    const prune = (signal: AbortSignal) => this.#store.pruneJournal!(before, { signal });
+    const prune = (signal: AbortSignal) => this.#store.pruneJournal(before, { signal });
     await this.#calls.limited(prune, PAGE_MS).catch(() => {});
   }
 
@@ -96,27 +92,20 @@ export class JournalStore {
   }
 
   async #page(after: number | 'last', moreMs: number): Promise<DecodedRecord[]> {
-    const load = (signal: AbortSignal) => this.#store.loadJournal!(after, { signal });
+    const load = (signal: AbortSignal) => this.#store.loadJournal(after, { signal });
     const records = await this.#calls.limited(load, moreMs);
     if (records === null) {
-      if (this.#journal === 'present' || (this.isAvailable && this.#watcher.isExpected()))
-        throw new Error(JOURNAL_WITHDRAWN);
-      this.#found('absent');
-      return [];
+      if (this.isPresent) throw new Error(JOURNAL_WITHDRAWN);
+      this.#journal = 'absent';
+      throw new Error(JOURNAL_UNAVAILABLE);
     }
     // A missing `return` must not pass for an empty journal.
     if (!Array.isArray(records) || !isAscending(records, after === 'last' ? 0 : after))
       throw new Error(
         'loadJournal() must return an array of { sequence: number, data: Uint8Array }, in order',
       );
-    this.#found('present');
+    this.#journal = 'present';
     return records.map(decodeRecord);
-  }
-
-  #found(journal: 'absent' | 'present'): void {
-    const wasAvailable = this.isAvailable;
-    this.#journal = journal;
-    if (this.isAvailable !== wasAvailable) this.#watcher.changed();
   }
 }
 

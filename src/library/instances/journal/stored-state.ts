@@ -48,11 +48,11 @@ export type ReadCheckpoint = (
  * before the records that follow it, and before those that it covers are pruned, so no race can leave a gap.
  */
 export async function loadState(
-  journal: Pick<JournalStore, 'all'> | null,
+  journal: Pick<JournalStore, 'all'>,
   readCheckpoint: ReadCheckpoint,
   ownIndex: LogIndex,
 ): Promise<StoredState> {
-  const records = (await journal?.all()) ?? [];
+  const records = await journal.all();
   const read = await readCheckpoint(
     header => continuationOf(startOf(withCluster(header, records)), records).index > ownIndex,
   );

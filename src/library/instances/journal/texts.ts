@@ -4,11 +4,9 @@ import type { RecordHeader } from './record.ts';
 
 const GUIDE = 'docs/guide/stores.md';
 
-export const JOURNAL_UNAVAILABLE = `the checkpoint store can't create its journal, so no cluster starts, and one that still runs would lose writes in a crash. Create the tables and grant the rights in ${GUIDE}. The journal then begins by itself`;
+export const JOURNAL_UNAVAILABLE = `the checkpoint store can't create its journal or can't read it, so this instance starts no cluster and commits no write. Create the tables and grant the rights in ${GUIDE}. The journal then begins by itself`;
 
 export const JOURNAL_WITHDRAWN = `the store has had a journal, which this instance can't read now. Check the tables and the rights in ${GUIDE}`;
-
-export const JOURNAL_UNREADABLE = `the last cluster has left writes in the store's journal, which this instance can't read. Start an instance that has the same store as that cluster, with its journal: ${GUIDE}`;
 
 export const STORE_LOST_DATA =
   'the checkpoint store has lost data that this cluster had saved, as when its tables are dropped or its database is restored. The running cluster has the whole state, and saves it again. Find the cause: with no instance running, that state would have been lost';

@@ -10,10 +10,25 @@ import { LeaseHost } from './host.ts';
 import { type LeaseRole, leaseTimes } from './io.ts';
 
 const DURATION_MS = 10_000;
+const FRESH_MS = leaseTimes(DURATION_MS).freshMs;
 const STEP_MS = 50;
-const CLUSTER = { kind: 'member', cluster: 7, firstIndex: 1, token: 1, lockTtlMs: 0 } as const;
-const MEMBER: LeaseRole = { ...CLUSTER, leader: 1, voters: [1, 2], linked: [1, 2], mayRenew: true };
-const DELAYS = [0, 400];
+const CLUSTER = {
+  kind: 'member',
+  cluster: 7,
+  firstIndex: 1,
+  token: 1,
+  lockTtlMs: 0,
+  holders: [],
+} as const;
+const MEMBER: LeaseRole = {
+  ...CLUSTER,
+  leader: 1,
+  voters: [1, 2],
+  linked: [1, 2],
+  mayRenew: true,
+  isJournalCurrent: true,
+};
+const DELAYS = [0, 150];
 
 type Stored = { revision: number; value: string };
 
@@ -51,7 +66,7 @@ test.each(
     const hosts = new Map<number, LeaseHost>();
     const start = (id: number, role: LeaseRole, store: object) => {
       const names = { service: '', address: '', machine: '', host: '' };
-      const core = new LeaseCore({ ...leaseTimes(DURATION_MS), ...names, id, isRequired: true });
+      const core = new LeaseCore({ ...leaseTimes(DURATION_MS), ...names, id });
       const ignored = () => {};
       const host = new LeaseHost({
         ...{
@@ -82,7 +97,11 @@ test.each(
       loadLease: async () => stored,
       saveLease: async (lease: Stored) => save(lease),
     };
-    const successor = start(3, { kind: 'candidate', position: 0, start: null }, quickStore);
+    const successor = start(
+      3,
+      { kind: 'candidate', position: 0, start: null, isCrashEvident: true },
+      quickStore,
+    );
     const lastAt = [NaN, NaN];
     let startedAt = NaN;
     while (clock.now() < savedAt + 2 * DURATION_MS) {
@@ -92,9 +111,9 @@ test.each(
       if (successor.view.mayPropose) startedAt ||= clock.now();
     }
     // The lease counts from the request. A member that hears of it from a peer counts from its own question.
-    expect(Math.max(...lastAt)).toBe(savedAt - requestMs + DURATION_MS - STEP_MS);
+    expect(Math.max(...lastAt)).toBe(savedAt - requestMs + FRESH_MS - STEP_MS);
     expect(Math.min(...lastAt)).toBeGreaterThanOrEqual(Math.max(...lastAt) - messageMs);
-    expect(startedAt - savedAt).toBeGreaterThanOrEqual(1.2 * DURATION_MS);
-    expect(startedAt - savedAt).toBeLessThanOrEqual(1.4 * DURATION_MS);
+    expect(startedAt - savedAt).toBeGreaterThanOrEqual(1.2 * FRESH_MS);
+    expect(startedAt - savedAt).toBeLessThanOrEqual(1.4 * FRESH_MS);
   },
 );

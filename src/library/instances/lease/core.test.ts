@@ -8,7 +8,7 @@ import { decodeLease, encodeLease, type LeaseRecord, NO_LEASE } from './record.t
 const HELD: LeaseRecord = { ...NO_LEASE, state: 'running', cluster: 7, durationMs: 10_000 };
 const CHALLENGED = { ...HELD, challenges: [0] };
 const CANDIDATE: LeaseRole = { kind: 'candidate', position: 0, start: null };
-const PEERS = { leader: 1, voters: [1, 2], linked: [1, 2], mayRenew: true };
+const PEERS = { leader: 1, voters: [1, 2], linked: [1, 2], mayRenew: true, holders: [] };
 const LEADER: LeaseRole = {
   kind: 'member',
   cluster: 7,
@@ -27,7 +27,6 @@ function setUp(role: LeaseRole) {
     address: '',
     machine: '',
     host: '',
-    isRequired: true,
   });
   let now = 0;
   core.setRole(role);
@@ -37,15 +36,9 @@ function setUp(role: LeaseRole) {
     core.advanceTo({ monotonic: now, elapsed: now });
     core.step({ kind: 'tick' });
     for (const answer of answers) core.step(answer);
-    const down = { askedAt: now, downMs: 9000, freshMs: 0, grantTtlMs: 0, lockWaitMs: null };
-    core.step({
-      kind: 'received',
-      from: 2,
-      message: { kind: 'leaseAnswer', ...down, replaced: [] },
-    });
     return core.ready().find(effect => effect.kind === 'save')?.record;
   };
-  return { view: core.view, after };
+  return { core, view: core.view, after };
 }
 
 const loaded = (revision: number, record: LeaseRecord): LeaseInput => ({
@@ -71,9 +64,9 @@ test('the first failures after a pause do not show that the store is down', () =
   const { after, view } = setUp(LEADER);
   after(0, FAILED);
   after(60_000, FAILED);
-  after(1000, FAILED);
+  after(500, FAILED);
   expect(view.storeProblem).toBeNull();
-  after(1000, FAILED);
+  after(500, FAILED);
   expect(view.storeProblem).toBe('no');
 });
 
@@ -91,6 +84,13 @@ test('an outage lasts until a renewal has worked', () => {
   for (let i = 0; i < 3; i++) after(1000, FAILED);
   after(1000, loaded(1, HELD), FAILED);
   expect(view.storeProblem).toBe('no');
+});
+
+test("an instance relies on a peer's renewal no longer than on its own", () => {
+  const { core, view } = setUp(LEADER);
+  const answer = { askedAt: 0, freshMs: 10_000, grantTtlMs: 0, lockWaitMs: 0, replaced: [] };
+  core.step({ kind: 'received', from: 2, message: { kind: 'leaseAnswer', ...answer } });
+  expect(view.freshUntil).toBe(3000);
 });
 
 test('a record with a missing or wrong field is damaged', () => {

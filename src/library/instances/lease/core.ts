@@ -17,10 +17,8 @@ import { nextRecord, TTL_WINDOW_RENEWALS } from './next-record.ts';
 import { encodeLease, isHeldBriefly, isJournaled, type LeaseRecord, NO_LEASE } from './record.ts';
 import {
   ageMs,
-  downMs,
   hasHeld,
   initialState,
-  isDownForQuorum,
   isFresh,
   type LeaseState,
   LONG_AGO,
@@ -28,8 +26,6 @@ import {
   NO_TTL_WINDOW,
   newTenure,
   owns,
-  reliesOnLongRenewal,
-  usesJournal,
 } from './state.ts';
 import { LeaseView } from './view.ts';
 
@@ -38,21 +34,14 @@ const REPLACED_KNOWN_MAX = 4;
 
 export class LeaseCore {
   readonly view: LeaseView;
-  readonly #given: LeaseSettings;
-  readonly #withJournal: LeaseSettings;
+  readonly #settings: LeaseSettings;
   readonly #state: LeaseState;
   readonly #effects: LeaseEffect[] = [];
 
   constructor(settings: LeaseSettings, state: LeaseState = initialState()) {
-    this.#given = settings;
-    this.#withJournal = { ...settings, ...settings.withJournal };
+    this.#settings = settings;
     this.#state = state;
-    this.view = new LeaseView(state, () => this.#settings);
-  }
-
-  /** The settings with the times that apply to the present role. */
-  get #settings(): LeaseSettings {
-    return usesJournal(this.#state, this.#given) ? this.#withJournal : this.#given;
+    this.view = new LeaseView(state, settings);
   }
 
   /** The wait after an evident crash is short, so its end should not be noticed late. */
@@ -150,17 +139,15 @@ export class LeaseCore {
     if (role.kind === 'candidate')
       return age >= renewMs || (role.start !== null && !this.view.isClusterRecorded);
     const votes = role.voters.includes(id);
-    if (!votes && isDownForQuorum(state, role)) return false;
     if (tenure.wantedTtlMs > tenure.grantTtlMs) return true;
-    if (role.leader === id) return age >= renewMs || this.#isJournalMisstated(role);
+    if (role.leader === id) return age >= renewMs || this.#isJournalUnrecorded(role);
     // Rule 1: another voter renews if the leader does not. Non-voters come last, for voters that have no store yet.
     return age >= stepInMs + (votes ? 0 : pollMs);
   }
 
-  #isJournalMisstated({ isJournalCurrent, mayRenew }: Member): boolean {
+  #isJournalUnrecorded({ isJournalCurrent = false, mayRenew }: Member): boolean {
     const { seen } = this.#state;
-    if (isJournalCurrent && reliesOnLongRenewal(this.#state, this.#settings)) return false;
-    return mayRenew && seen !== null && isJournalCurrent === !isJournaled(seen.record);
+    return mayRenew && isJournalCurrent && seen !== null && !isJournaled(seen.record);
   }
 
   // -------------------------------------------------------------------------- the store
@@ -255,10 +242,8 @@ export class LeaseCore {
     state.nextCallAt = LONG_AGO;
     if (tenure.isLost || role.kind === 'observer') return;
     tenure.renewedAt = sentAt.monotonic;
-    if (hasHeld(state) && ageMs(state, this.#settings) >= this.#settings.stepInMs)
-      tenure.steppedInAt = time.elapsed;
     // Rule 3: a candidate may have begun to count at any time after the renewal was sent.
-    const { freshMs } = isHeldBriefly(record) ? this.#withJournal : this.#settings;
+    const { freshMs } = this.#settings;
     this.#learn(Math.max(tenure.freshUntil, sentAt.elapsed + freshMs), record.grantTtlMs);
     this.#learnLockWait(sentAt.monotonic + record.lockWaitMs);
     if (role.kind === 'member' && role.leader === this.#settings.id) this.#countRenewal(role);
@@ -267,7 +252,7 @@ export class LeaseCore {
         kind: 'tookOver',
         from: before.host,
         lockWaitMs: record.lockWaitMs,
-        isJournaled: isJournaled(before) && this.#given.withJournal !== undefined,
+        isJournaled: isJournaled(before),
       });
   }
 
@@ -280,8 +265,8 @@ export class LeaseCore {
 
   #failed(problem: string): void {
     const state = this.#state;
-    const { time, seen, failure, tenure } = state;
-    const { id, durationMs, pollMs, gapMs, isRequired } = this.#settings;
+    const { time, seen, failure } = state;
+    const { pollMs, gapMs } = this.#settings;
     const { sentAt, record } = state.call!;
     const isOfSave = record !== null;
     state.call = null;
@@ -289,19 +274,13 @@ export class LeaseCore {
     // Rule 2: the holder may have been unable to renew as well, so the wait for a takeover starts again.
     if (seen !== null) state.seen = { ...seen, last: LONG_AGO };
     // After a pause, the first calls often fail on connections that have ended meanwhile.
-    const wasPaused = isRequired && time.elapsed - (failure?.last ?? sentAt.elapsed) > gapMs;
+    const wasPaused = time.elapsed - (failure?.last ?? sentAt.elapsed) > gapMs;
     const since = wasPaused ? time.elapsed : (failure?.since ?? sentAt.elapsed);
-    state.failedAt = time.elapsed;
     state.failure = { since, last: time.elapsed, isOfSave, problem };
-    if (time.elapsed - since < this.#settings.downMs) return;
-    tenure.wasDown = true;
-    // Voters of release 0.12 would continue on this report even though the lease is required.
-    if (!isRequired) tenure.downUntil[id] = sentAt.elapsed + durationMs;
   }
 
   #storeWorks(): void {
     this.#state.failure = null;
-    delete this.#state.tenure.downUntil[this.#settings.id];
   }
 
   // -------------------------------------------------------------------------- the peers
@@ -312,8 +291,7 @@ export class LeaseCore {
     const age = ageMs(this.#state, this.#settings);
     const lacksTtl = tenure.wantedTtlMs > tenure.grantTtlMs;
     if (age < askMs && !lacksTtl) return;
-    const isUrgent = age >= stepInMs && !this.view.toleratesOutage;
-    if (time.elapsed - tenure.askedAt < (isUrgent ? retryMs : pollMs)) return;
+    if (time.elapsed - tenure.askedAt < (age >= stepInMs ? retryMs : pollMs)) return;
     tenure.askedAt = time.elapsed;
     const to = linked.filter(voter => voter !== id && (voter === leader || age >= stepInMs));
     this.#send(to, { kind: 'leaseQuestion', askedAt: time.elapsed });
@@ -327,11 +305,11 @@ export class LeaseCore {
     this.heardOfReplaced(message.replaced);
     if (tenure.isLost) return;
     this.#noteReplaced(message.replaced);
-    if (message.freshMs > 0 && askedAt + message.freshMs > tenure.freshUntil)
-      this.#learn(askedAt + message.freshMs, message.grantTtlMs);
+    // A peer with other settings may rely on a renewal for longer than a successor waits.
+    const freshMs = Math.min(message.freshMs, this.#settings.freshMs);
+    if (freshMs > 0 && askedAt + freshMs > tenure.freshUntil)
+      this.#learn(askedAt + freshMs, message.grantTtlMs);
     if (message.lockWaitMs !== null) this.#learnLockWait(time.monotonic + message.lockWaitMs);
-    if (message.downMs > 0) tenure.downUntil[from] = askedAt + message.downMs;
-    else delete tenure.downUntil[from];
   }
 
   #answer(askedAt: number): LeaseAnswer {
@@ -340,7 +318,7 @@ export class LeaseCore {
       kind: 'leaseAnswer',
       askedAt,
       freshMs: Math.max(0, state.tenure.freshUntil - state.time.elapsed),
-      downMs: downMs(state, this.#settings.id),
+      downMs: 0,
       grantTtlMs: state.tenure.grantTtlMs,
       lockWaitMs: lockWaitMs(state),
       replaced: this.view.replaced,
@@ -356,7 +334,6 @@ export class LeaseCore {
   #learn(freshUntil: number, grantTtlMs: number): void {
     const { tenure } = this.#state;
     Object.assign(tenure, { freshUntil, grantTtlMs, isHolderAlive: false });
-    if (usesJournal(this.#state, this.#given)) tenure.wasDown = false;
     if (grantTtlMs >= tenure.wantedTtlMs) tenure.wantedTtlMs = 0;
   }
 
@@ -376,7 +353,7 @@ export class LeaseCore {
     if (tenure.isLost || isFresh(this.#state)) return;
     tenure.isLost = true;
     this.#noteReplaced([cluster]);
-    // Voters that can't reach the store would continue without this one.
+    // Voters that can't reach the store would go on waiting for it.
     const others = linked.filter(voter => voter !== this.#settings.id);
     this.#send(others, this.#answer(LONG_AGO));
   }

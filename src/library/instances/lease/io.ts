@@ -28,30 +28,18 @@ export interface LeaseTimes {
   readonly gapMs: number;
 }
 
+/** A takeover loses nothing, so it waits only until the holder's permission to read has expired. */
 export function leaseTimes(durationMs: number): LeaseTimes {
   return {
     durationMs,
-    freshMs: durationMs,
-    renewMs: 0.2 * durationMs,
-    askMs: 0.3 * durationMs,
-    stepInMs: 0.5 * durationMs,
-    pollMs: Math.min(0.1 * durationMs, 2000),
-    retryMs: Math.min(0.025 * durationMs, 250),
-    downMs: 0.2 * durationMs,
-    gapMs: 0.5 * durationMs,
-  };
-}
-
-/** With a journal, a takeover loses nothing, and waits only until the holder's permission to read has expired. */
-export function journalTimes(durationMs: number): LeaseTimes {
-  return {
-    ...leaseTimes(durationMs),
     freshMs: 0.3 * durationMs,
     renewMs: 0.1 * durationMs,
     askMs: 0.13 * durationMs,
     stepInMs: 0.17 * durationMs,
     pollMs: Math.min(0.03 * durationMs, 1000),
+    retryMs: Math.min(0.025 * durationMs, 250),
     downMs: 0.1 * durationMs,
+    gapMs: 0.5 * durationMs,
   };
 }
 
@@ -59,10 +47,6 @@ export interface LeaseSettings extends LeaseTimes {
   readonly id: NodeId;
   readonly service: string;
   readonly host: string;
-  /** The option `requireLease`. */
-  readonly isRequired: boolean;
-  /** Set if the instance writes a journal: the times that then apply. */
-  readonly withJournal?: LeaseTimes | undefined;
   readonly address: string;
   readonly machine: string;
 }
@@ -70,8 +54,7 @@ export interface LeaseSettings extends LeaseTimes {
 export interface ClusterStart {
   readonly cluster: number;
   readonly firstIndex: LogIndex;
-  /** Set if the cluster writes a journal. */
-  readonly holders?: readonly Holder[] | undefined;
+  readonly holders: readonly Holder[];
 }
 
 /** What an instance without a cluster knows of the last holder. It matters only if that wrote a journal. */
@@ -80,8 +63,6 @@ export interface Evidence {
   readonly isCrashEvident?: boolean;
   /** A cluster that can commit nothing more, because this instance was one of its two voters and has left it. */
   readonly endedCluster?: number;
-  /** The instance may have writes that the journal lacks. */
-  readonly isAheadOfStore?: boolean;
 }
 
 /** An instance that is not the proposer, or not yet. It reads the record, and may challenge the holder. */
@@ -110,8 +91,8 @@ export interface Member extends ClusterStart {
   readonly token: number;
   /** The longest TTL in the lock table. */
   readonly lockTtlMs: number;
-  /** On the leader, once it knows: whether the journal has all that was committed. */
-  readonly isJournalCurrent?: boolean | undefined;
+  /** This instance leads, and knows that the journal has all that was committed. */
+  readonly isJournalCurrent?: boolean;
 }
 
 export type LeaseRole =
@@ -133,11 +114,11 @@ export type LeaseMessage =
 
 export interface LeaseAnswer {
   readonly kind: 'leaseAnswer';
-  /** From the question. The asker counts `freshMs` and `downMs` from this time, so a late answer is never trusted too long. */
+  /** From the question. The asker counts `freshMs` from this time, so a late answer is never trusted too long. */
   readonly askedAt: number;
   readonly freshMs: number;
-  /** How much longer the sender's failed calls show that the store is down. */
-  readonly downMs: number;
+  /** Never read. Release 0.13 drops an answer without this field. */
+  readonly downMs?: number;
   readonly grantTtlMs: number;
   /** Null unless the sender knows that the cluster has held the lease. */
   readonly lockWaitMs: number | null;
@@ -184,5 +165,5 @@ export interface LeaseWait {
   readonly detail: string;
 }
 
-/** `none`: the cluster runs without ever having held the lease, because the store is down. */
-export type LeaseStanding = 'fresh' | 'stale' | 'none' | 'unknown';
+/** `unknown`: the instance has not yet learned that its cluster has held the lease. */
+export type LeaseStanding = 'fresh' | 'stale' | 'unknown';

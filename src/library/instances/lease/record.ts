@@ -32,8 +32,8 @@ export interface LeaseRecord {
   readonly service: string;
   readonly host: string;
   /**
-   * Set from cluster format 7 on, by instances that write a journal. It names `cluster` while a successor needs the journal,
-   * and finds all acknowledged writes there. Otherwise it is 0. Release 0.5 copies this field and the next two.
+   * It names `cluster` while a successor needs the journal, and finds all acknowledged writes there. Otherwise it is 0.
+   * The record of a cluster that wrote no journal lacks this field and the next two.
    */
   readonly journal?: number | undefined;
   /** The voters of `cluster`, or the candidate `taker`. */

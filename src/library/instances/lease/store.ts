@@ -40,11 +40,11 @@ export class LeaseStore {
   async #call(call: StoreCall, signal: AbortSignal): Promise<LeaseInput> {
     if (call.kind === 'save') {
       const lease = { revision: call.revision, value: encodeLease(call.record) };
-      const isSaved: unknown = await this.#store.saveLease!(lease, { signal });
+      const isSaved: unknown = await this.#store.saveLease(lease, { signal });
       if (typeof isSaved === 'boolean') return { kind: 'saved', isSaved };
       throw new Error('saveLease() must compare the revision, and return true or false');
     }
-    const stored = await this.#store.loadLease!({ signal });
+    const stored = await this.#store.loadLease({ signal });
     if (stored === null) return { kind: 'loaded', revision: 0, record: null };
     // A missing `return` must not pass for an empty store.
     if (!Number.isSafeInteger(stored?.revision) || typeof stored.value !== 'string')

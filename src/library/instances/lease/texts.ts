@@ -23,7 +23,7 @@ export function leaseWaitText({ reason, detail }: LeaseWait): string {
 }
 
 export function outageText(problem: string): string {
-  return `this instance can't renew the lease in the checkpoint store. Unless another voter can, calls wait for the store if the lease is required, and otherwise a second cluster may start: ${problem}`;
+  return `this instance can't renew the lease in the checkpoint store. Unless another voter can, calls wait for the store: ${problem}`;
 }
 
 export function takeoverText({

@@ -1,31 +1,19 @@
 // The permissions that follow from an instance's knowledge of the lease, at the time that the core was last given.
 
 import type { LeaseSettings, LeaseStanding, LeaseWait } from './io.ts';
-import { overdueMs, takeoverMs } from './next-record.ts';
+import { overdueMs } from './next-record.ts';
 import { type Holder, isHeldBriefly, isJournaled } from './record.ts';
-import {
-  hasHeld,
-  isFresh,
-  type LeaseState,
-  lockWaitMs,
-  owns,
-  toleratesOutage,
-  usesJournal,
-} from './state.ts';
+import { hasHeld, isFresh, type LeaseState, lockWaitMs, owns } from './state.ts';
 
 const LOOPBACK = /^(127\.|\[::1\]:|localhost:)/;
 
 export class LeaseView {
   readonly #state: LeaseState;
-  readonly #settingsNow: () => LeaseSettings;
+  readonly #settings: LeaseSettings;
 
-  constructor(state: LeaseState, settings: () => LeaseSettings) {
+  constructor(state: LeaseState, settings: LeaseSettings) {
     this.#state = state;
-    this.#settingsNow = settings;
-  }
-
-  get #settings(): LeaseSettings {
-    return this.#settingsNow();
+    this.#settings = settings;
   }
 
   /** Another candidate or cluster has got the lease. */
@@ -73,11 +61,7 @@ export class LeaseView {
   /** Whether the store works, and shows that the rules of the journal apply to this service. */
   get seesJournal(): boolean {
     const { seen, failure } = this.#state;
-    return (
-      usesJournal(this.#state, this.#settings) &&
-      failure === null &&
-      seen?.record.journal !== undefined
-    );
+    return failure === null && seen?.record.journal !== undefined;
   }
 
   /** Whether the last cluster may have acknowledged writes that only the journal has. */
@@ -86,6 +70,12 @@ export class LeaseView {
     return seen !== null && isJournaled(seen.record);
   }
 
+  /** Whether the last record that was seen names a running cluster. */
+  get isHeld(): boolean {
+    return this.#state.seen?.record.state === 'running';
+  }
+
+  /** Whether the last renewal came from an instance that writes no journal at all. */
   get isHeldWithoutJournal(): boolean {
     const record = this.#state.seen?.record;
     return record?.state === 'running' && record.journal === undefined;
@@ -121,22 +111,16 @@ export class LeaseView {
     return this.#state.tenure.freshUntil;
   }
 
-  /** Whether a leader of release 0.12 may have continued without the store since the last renewal. */
-  get mayHaveContinued(): boolean {
-    const { role, tenure } = this.#state;
-    return tenure.wasDown && role.kind === 'member' && role.voters.length > 1;
-  }
-
   // -------------------------------------------------------------------------- a candidate
 
   /** Whether a candidate may load the checkpoint and propose a cluster. */
   get mayPropose(): boolean {
-    return !this.isLost && (hasHeld(this.#state) || this.#goesWithoutStore);
+    return !this.isLost && hasHeld(this.#state);
   }
 
-  /** Whether a candidate may claim the checkpoint and start its cluster. */
+  /** Whether a candidate may write its fence and start its cluster. */
   get mayStart(): boolean {
-    return !this.isLost && (this.isClusterRecorded || this.#goesWithoutStore);
+    return !this.isLost && this.isClusterRecorded;
   }
 
   get isClusterRecorded(): boolean {
@@ -150,32 +134,11 @@ export class LeaseView {
     return this.#state.seen?.record.token ?? 0;
   }
 
-  /** Without `requireLease` a failing store blocks no bootstrap, but a holder that was seen gets its time. */
-  get #goesWithoutStore(): boolean {
-    const { failure, seen, time } = this.#state;
-    if (this.#settings.isRequired || failure === null) return false;
-    const isHeld =
-      seen !== null &&
-      seen.record.state !== 'free' &&
-      !owns(this.#state, this.#settings, seen.record);
-    if (!isHeld) return this.storeProblem !== null;
-    return time.elapsed - failure.since >= takeoverMs(seen.record, Number.POSITIVE_INFINITY);
-  }
-
   // -------------------------------------------------------------------------- a member
 
   /** Rule 3. */
   get mayAcknowledge(): boolean {
-    return this.#state.role.kind === 'member' && (isFresh(this.#state) || this.toleratesOutage);
-  }
-
-  get renewsForLeader(): boolean {
-    const { time, tenure } = this.#state;
-    return time.elapsed - tenure.steppedInAt < this.#settings.durationMs;
-  }
-
-  get toleratesOutage(): boolean {
-    return toleratesOutage(this.#state, this.#settings);
+    return this.#state.role.kind === 'member' && isFresh(this.#state);
   }
 
   /** Rule 4: the time until the locks of earlier clusters have expired. */
@@ -185,20 +148,19 @@ export class LeaseView {
 
   /** Rule 4: whether a successor would wait for a lock with this TTL to expire. */
   coversLock(ttlMs: number): boolean {
-    return ttlMs <= this.#state.tenure.grantTtlMs || this.toleratesOutage;
+    return ttlMs <= this.#state.tenure.grantTtlMs;
   }
 
-  /** The longest TTL for which coversLock() is true; null if there is no limit. */
-  get coveredTtlMs(): number | null {
-    return this.toleratesOutage ? null : this.#state.tenure.grantTtlMs;
+  /** The longest TTL for which coversLock() is true. */
+  get coveredTtlMs(): number {
+    return this.#state.tenure.grantTtlMs;
   }
 
   /** Undefined unless the instance is in a cluster that uses the lease. */
   get standing(): LeaseStanding | undefined {
     if (this.#state.role.kind !== 'member') return undefined;
     if (isFresh(this.#state)) return 'fresh';
-    if (hasHeld(this.#state)) return 'stale';
-    return this.toleratesOutage ? 'none' : 'unknown';
+    return hasHeld(this.#state) ? 'stale' : 'unknown';
   }
 
   /** Whether a lost lease may belong to a cluster with lower indexes, whose checkpoints would seem older than this state. */

@@ -9,7 +9,6 @@ import { clientAddress } from '../../../core/transport/address.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import { createNodeOn, type Surroundings } from '../../node/open/open-node.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
-import { hasJournal } from '../../stores/checkpoint-options.ts';
 import type { InstanceOptions } from '../base/options.ts';
 import { Client } from '../clients/client.ts';
 import { Discovery } from '../peers/discovery.ts';
@@ -30,10 +29,8 @@ export async function openClient<M extends AnyStateMachine>(
     const { entryBytesMax } = driverSettings(timing, { id, voters: [], random }).raft;
     const request = { clusterId: 1, nodeId: id, address: clientAddress(id), log };
     const source = new Discovery(options.instances, clock, log);
-    const store = options.checkpoint?.store;
     // A directory lists only the instances of this machine, and the service may run elsewhere.
-    const mayUseStore =
-      source.register && store?.loadLease && store.sendMessage && hasJournal(store);
+    const mayUseStore = source.register && options.checkpoint?.store.sendMessage;
     const parts = {
       ...{ id, service, clock, log, entryBytesMax, source },
       checkpoint: mayUseStore ? options.checkpoint : undefined,

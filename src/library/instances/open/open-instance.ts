@@ -8,7 +8,7 @@ import { COMPARE_MS, ELECTION_MS } from '../../../core/replica/settings.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import { createNodeOn, type Surroundings } from '../../node/open/open-node.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
-import { leaseOf } from '../../stores/checkpoint-options.ts';
+import { leaseMsOf } from '../../stores/checkpoint-options.ts';
 import type { InstanceOptions } from '../base/options.ts';
 import { Instance } from '../host/instance.ts';
 import type { InstanceParts } from '../host/parts.ts';
@@ -67,7 +67,6 @@ function partsOf<M extends AnyStateMachine>(
     handOverMs,
     checkpoint: options.checkpoint,
     compareMs: options.compareMs ?? COMPARE_MS,
-    needsState: options.stateOnEveryInstance === true,
     log,
     warn: (logger?.warn === undefined && surroundings.warn) || (text => log('warn', text)),
     alarm,
@@ -97,8 +96,7 @@ function settingsOf<M extends AnyStateMachine>(
     version: options.machine.commandVersion ?? 1,
     holdsUpgrade: options.finishUpgrade === false,
     trustsRefusals: anyReplicaCount,
-    hasCheckpoints: options.checkpoint !== undefined,
-    lease: leaseOf(options.checkpoint),
+    leaseMs: options.checkpoint && leaseMsOf(options.checkpoint),
     hostName: hostName ?? '',
     hasLeaseReads: options.leaseReads === true,
     votersMax,

@@ -74,7 +74,6 @@ export class CallRouter {
       guest: this.#target,
       hasState: () => false,
       isCatchingUp: () => false,
-      exposed() {},
     });
   }
 

@@ -19,8 +19,7 @@ export function answersMailbox(standby: NodeId): string {
 export interface StandbyCall {
   readonly id: number;
   readonly request: Request;
-  /** Release 0.6 sends null for a call without a time limit. */
-  readonly timeoutMs: number | null;
+  readonly timeoutMs: number;
 }
 
 export interface CallsHeader {

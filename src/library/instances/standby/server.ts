@@ -148,8 +148,7 @@ export class StandbyServer {
     if (clock.now() - heardAt < HEARTBEAT_GAP_MS) this.#activeAt = clock.now();
     if (!this.#standbys.has(from) && version !== CLIENT_VERSION) this.#host.standbyArrived();
     this.#standbys.set(from, { version, heardAt: clock.now() });
-    items.forEach(({ id, request, timeoutMs: given }, i) => {
-      const timeoutMs = given ?? Number.POSITIVE_INFINITY;
+    items.forEach(({ id, request, timeoutMs }, i) => {
       if (wallOf(clock) > sentAt + timeoutMs + EXPIRY_MARGIN_MS) return;
       const sink = this.#sinkFor(from, id);
       this.#inFlight += 1;

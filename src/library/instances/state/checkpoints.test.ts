@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Store } from '../../../../test/library/instances/memory-store.ts';
 import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
 import { pause } from '../../../core/base/clock.ts';
 import { noMachine } from '../../node/interfaces/no-machine.ts';
@@ -14,6 +15,7 @@ test('a wait for the running save ends with it, also if it began while a conflic
   machine.commit({ index: 1, term: 1 }, new Map());
   let loads = 0;
   const store: CheckpointStore = {
+    ...new Store().connect(),
     save: async () => false,
     async load() {
       loads += 1;
@@ -25,11 +27,10 @@ test('a wait for the running save ends with it, also if it began while a conflic
     ...{ clock, machine, service: 's', log() {}, alarm() {}, raiseTokens() {} },
     cluster: () => ({ cluster: 1, formats: 7 }),
     holdsLease: () => true,
-    isStored: () => true,
     saving: () => () => {},
   };
   const checkpoints = new Checkpoints(host, { store });
-  checkpoints.tick('leader', false, null);
+  checkpoints.tick(true, 0);
   // The first load looks for a later state of the same cluster.
   await clock.until(() => loads === 2);
   let hasEnded = false;

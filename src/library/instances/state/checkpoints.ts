@@ -1,4 +1,4 @@
-// An instance's checkpoints: the leader's saves, the claim of a bootstrap without a journal, the save of an instance that
+// An instance's checkpoints: the leader's saves, the save of an instance that
 // stops with the last copy, and states that are saved aside. The store is the user's code, and may fail or hang.
 
 import { type Clock, pause, wallOf } from '../../../core/base/clock.ts';
@@ -17,7 +17,7 @@ import {
   type CheckpointVersion,
   type InstanceCheckpoint,
 } from '../../stores/checkpoint-options.ts';
-import type { BootstrapPlan, SaveOutcome } from '../core/io.ts';
+import type { SaveOutcome } from '../core/io.ts';
 import { type Checkpoint, infoOf, readCheckpoint, streamOf } from './checkpoint-format.ts';
 import type { KeptState } from './kept-state.ts';
 
@@ -32,16 +32,9 @@ export interface CheckpointsHost {
   /** The id and format version of the cluster that the state comes from. */
   cluster(): { readonly cluster: number; readonly formats: number };
   holdsLease(): boolean;
-  /** Whether the journal has all that the state machine has applied. */
-  isStored(): boolean;
   raiseTokens(above: number): void;
   /** Called before the state at this index is saved. Returns the function to call if it was. */
   saving(index: LogIndex): () => void;
-}
-
-/** Set while the journal has all writes, so that a checkpoint only has to keep the journal short. */
-export interface JournalSize {
-  readonly bytes: number;
 }
 
 export interface CapturedState {
@@ -57,12 +50,8 @@ type Header = Omit<
 > &
   Pick<Checkpoint, 'journal'>;
 
-/** A platform may kill a leaving instance at any moment, so it saves more often. */
-const LEAVING_EVERY_MS = 1000;
-/** The interval after a finished run: at least `ms`, and long enough that a large state costs little time and traffic. */
-const AFTER_RUN = { ms: 1000, perSaveMs: 20, bytesPerMs: 200 };
-/** With a journal, a checkpoint is due when that is as large as the state and this minimum, or after this long. */
-const WITH_JOURNAL = { bytesMin: 256 * 1024, everyMs: 3_600_000 };
+/** A checkpoint is due when the journal is as large as the state and this minimum, or after this long. */
+const DUE = { bytesMin: 256 * 1024, everyMs: 3_600_000 };
 const LAST_SAVE = { everyMs: 1000, withinMs: 5000 };
 const SAVE_SOON_MS_MAX = 5000;
 /** The newest checkpoint, and one to go back to if that is damaged. */
@@ -80,7 +69,7 @@ export class Checkpoints {
   readonly #host: CheckpointsHost;
   readonly #settings: Required<Pick<CheckpointSettings, 'store' | 'everyMs' | 'timeoutMs'>>;
   readonly #stopped = new AbortController();
-  /** The option `everyMs` was given, and also applies with a journal. */
+  /** The option `everyMs` was given. */
   readonly #hasInterval: boolean;
   /** The callers of saveSoon(). */
   readonly #waiting = new Set<() => void>();
@@ -89,7 +78,6 @@ export class Checkpoints {
   #triedAt = Number.NEGATIVE_INFINITY;
   #saved = NOTHING_SAVED;
   #savedBytes = 0;
-  #afterRunMs = AFTER_RUN.ms;
   #savingAside: Promise<unknown> | null = null;
   #conflicts = 0;
   #counts: CheckpointCounts = { checkpoints: 0, checkpointsFailed: 0, lastCheckpointTime: 0 };
@@ -124,40 +112,23 @@ export class Checkpoints {
     );
   }
 
-  /** Saves the first state of a new cluster under its generation. Never rejects. */
-  claim(
-    { cluster, index, formats }: BootstrapPlan,
-    image: () => AsyncIterable<Uint8Array>,
-    replacesUpTo: CheckpointVersion,
-  ): Promise<SaveOutcome> {
-    return this.#save(
-      { cluster, index, token: index, generation: index, formats },
-      image,
-      replacesUpTo,
-    );
-  }
-
   /** The next tick saves the state, even if it has not changed. */
   forgetSaved(): void {
     this.#saved = NOTHING_SAVED;
     this.#triedAt = Number.NEGATIVE_INFINITY;
   }
 
-  /** Called regularly. The leader, or an instance in its place, saves if the state has changed. */
-  tick(
-    duty: 'leader' | 'substitute' | null,
-    isLeaving: boolean,
-    journal: JournalSize | null,
-  ): void {
+  /** Called regularly. The leader saves if the state has changed. */
+  tick(isLeader: boolean, journalBytes: number): void {
     // Only an instance that saves finds out when the store works again.
-    if (duty === null) this.problem = null;
-    if (duty === null || this.#saving !== null) return;
-    if (this.#waiting.size === 0 && !this.#isDue(isLeaving, journal)) return;
+    if (!isLeader) this.problem = null;
+    if (!isLeader || this.#saving !== null) return;
+    if (this.#waiting.size === 0 && !this.#isDue(journalBytes)) return;
     const waiting = new Set(this.#waiting);
     this.#saving = waiting;
-    void this.#saveState(duty === 'leader').then(async outcome => {
+    void this.#saveState(true).then(async outcome => {
       for (const end of waiting) end();
-      const isConflict = outcome === 'conflict' && duty === 'leader';
+      const isConflict = outcome === 'conflict';
       this.#conflicts = isConflict ? this.#conflicts + 1 : 0;
       // After one conflict, the holder of the lease may still resolve it.
       if (this.#conflicts > 1) this.#failed(CONFLICT);
@@ -318,29 +289,21 @@ export class Checkpoints {
     return { ...this.#host.cluster(), ...version, token: locks.tokenAt(index) };
   }
 
-  #isDue(isLeaving: boolean, journal: JournalSize | null): boolean {
+  #isDue(journalBytes: number): boolean {
     const { clock, machine } = this.#host;
     const saved = this.#saved;
     const { generation, formats } = this.#header;
     const isSame = generation === saved.generation && formats === saved.formats;
-    const isLong =
-      journal !== null && journal.bytes >= Math.max(WITH_JOURNAL.bytesMin, this.#savedBytes);
+    const isLong = journalBytes >= Math.max(DUE.bytesMin, this.#savedBytes);
     if (isSame && machine.changedIndex <= saved.index && !isLong) return false;
-    let intervalMs = this.#settings.everyMs;
-    if (journal !== null) {
-      const isEarly = isSame && !isLong && !this.#hasInterval && this.problem === null;
-      return clock.now() - this.#triedAt >= (isEarly ? WITH_JOURNAL.everyMs : intervalMs);
-    }
-    if (isLeaving) intervalMs = Math.min(intervalMs, LEAVING_EVERY_MS);
-    // A takeover repeats the runs that the checkpoint lacks.
-    if (machine.tables.runEndedIndex > saved.index && this.problem === null)
-      intervalMs = Math.min(intervalMs, this.#afterRunMs);
-    return clock.now() - this.#triedAt >= intervalMs;
+    const isEarly = isSame && !isLong && !this.#hasInterval && this.problem === null;
+    return clock.now() - this.#triedAt >= (isEarly ? DUE.everyMs : this.#settings.everyMs);
   }
 
   /**
-   * The lease decides whose state the store keeps. If a cluster without it has left a higher generation, the holder saves
-   * that checkpoint aside and raises its own generation. Returns whether it has.
+   * The lease decides whose state the store keeps. An instance of release 0.13 with `requireLease: false` may have left a higher
+   * generation, which the journal does not continue. The holder saves that checkpoint aside and raises its own generation.
+   * Returns whether it has.
    */
   async #outrankStored(): Promise<boolean> {
     const { holdsLease, raiseTokens, alarm } = this.#host;
@@ -402,7 +365,6 @@ export class Checkpoints {
     save: (checkpoint: InstanceCheckpoint, signal: AbortSignal) => Promise<unknown>,
   ): Promise<boolean> {
     const { clock, service } = this.#host;
-    const from = clock.now();
     const time = Math.floor(wallOf(clock));
     const limit = this.#limit();
     let length = 0;
@@ -421,17 +383,13 @@ export class Checkpoints {
       return await saveWhole(checkpoint, limit, watched => save(watched, limit.signal));
     } finally {
       limit.end();
-      const { ms, perSaveMs, bytesPerMs } = AFTER_RUN;
       this.#savedBytes = length;
-      this.#afterRunMs = Math.max(ms, perSaveMs * (clock.now() - from), length / bytesPerMs);
     }
   }
 
   #failed(why: string): void {
     this.#counts = { ...this.#counts, checkpointsFailed: this.#counts.checkpointsFailed + 1 };
-    this.problem = this.#host.isStored()
-      ? `a checkpoint was not saved. The journal has all writes, but it grows, and a new cluster takes no writes until it can save one: ${why}`
-      : `a checkpoint was not saved, so later writes are lost if all instances stop: ${why}`;
+    this.problem = `a checkpoint was not saved. The journal has all writes, but it grows, and a new cluster takes no writes until it can save one: ${why}`;
     this.#host.alarm(this.problem);
   }
 

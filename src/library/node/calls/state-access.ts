@@ -31,15 +31,14 @@ export class StateAccess<M extends AnyStateMachine> {
     this.#parts = parts;
   }
 
-  /** Makes an instance replicate the state from now on. Returns whether it has none yet. */
-  fetchState(): boolean {
+  /** Whether this is an instance that has no state yet. */
+  lacksState(): boolean {
     const { replica } = this.#parts;
-    return replica.kind === 'instance' && replica.guest.fetchState();
+    return replica.kind === 'instance' && replica.guest.lacksState();
   }
 
   read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
     const { replica, migrator } = this.#parts;
-    this.fetchState();
     const read = (options: CallOptions) => this.readOn(replica.driver, query, options);
     return migrator === null ? read(options) : migrator.read(read, options);
   }
@@ -74,7 +73,7 @@ export class StateAccess<M extends AnyStateMachine> {
       withWaitReason(replica.membership, write(command, options));
     const host = { table: machine.maps, propose, clock };
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
-    const isFetching = () => !hasEnded() && this.fetchState();
+    const isFetching = () => !hasEnded() && this.lacksState();
     const store = logMap({ ...host, encode: encodeMapValue, read, isFetching }, name);
 
     return new SharedMap<T>(

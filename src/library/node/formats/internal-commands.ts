@@ -8,19 +8,15 @@ interface Traits {
   readonly isRecorded: boolean;
   /** Guests receive it, to update their copies of the tables. */
   readonly isForGuests: boolean;
-  /**
-   * `none`: it only shows that its sender runs or that time passes, so a checkpoint can do without it. `soon`: it brings the
-   * next checkpoint forward, because its loss would repeat or drop a run.
-   */
-  readonly checkpoint: 'none' | 'usual' | 'soon';
+  /** False if it only shows that its sender runs or that time passes, so a checkpoint can do without it. */
+  readonly isChange: boolean;
 }
 
-const STATELESS: Traits = { isRecorded: false, isForGuests: false, checkpoint: 'none' };
-const ANNOUNCED: Traits = { isRecorded: true, isForGuests: false, checkpoint: 'none' };
-const PRIVATE: Traits = { isRecorded: true, isForGuests: false, checkpoint: 'usual' };
-const SHARED: Traits = { isRecorded: true, isForGuests: true, checkpoint: 'usual' };
-const KEEP_ALIVE: Traits = { ...SHARED, checkpoint: 'none' };
-const URGENT: Traits = { ...SHARED, checkpoint: 'soon' };
+const STATELESS: Traits = { isRecorded: false, isForGuests: false, isChange: false };
+const ANNOUNCED: Traits = { isRecorded: true, isForGuests: false, isChange: false };
+const PRIVATE: Traits = { isRecorded: true, isForGuests: false, isChange: true };
+const SHARED: Traits = { isRecorded: true, isForGuests: true, isChange: true };
+const KEEP_ALIVE: Traits = { ...SHARED, isChange: false };
 
 type ByVerb<Command extends { order: { do: string } }> = Record<Command['order']['do'], Traits>;
 
@@ -66,10 +62,10 @@ const TRAITS: Table = {
     untake: SHARED,
     rollCall: KEEP_ALIVE,
     present: KEEP_ALIVE,
-    end: URGENT,
-    finish: URGENT,
-    upsert: URGENT,
-    remove: URGENT,
+    end: SHARED,
+    finish: SHARED,
+    upsert: SHARED,
+    remove: SHARED,
   },
 };
 

@@ -8,37 +8,37 @@ import { ScheduleMeter } from './schedule-meter.ts';
 
 const SLOW = { heartbeatMs: 500, electionMs: 1000 };
 
-test('a guest lists locks and elections with names, waiters and ages, and LOCK_HELD names the holder', async () => {
+test('an instance lists locks and elections with names, waiters and ages, and LOCK_HELD names the holder', async () => {
   const service = new Service();
   const [a] = await service.start(1, { foundersMin: 1, voters: 3, name: 'web-"1"' });
   const [b] = await service.start(3, { voters: 3, name: 'web-2' });
-  const [guest] = await service.start(1, { voters: 3, name: 'web-3' });
+  const [last] = await service.start(1, { voters: 3, name: 'web-3' });
   const held = await service.done(a.lock('elections/x'));
   a.schedule('job', { cron: '* * * * * *' }, () => new Promise(() => {}));
   void b.elect('x', () => new Promise(() => {}));
-  const waiting = guest.lock('elections/x');
+  const waiting = last.lock('elections/x');
   await service.clock.advance(3000);
   await expect(service.done(b.lock('elections/x', { waitMs: 0 }))).rejects.toThrow(
     `held by "web-\\"1\\"" (node ${a.id})`,
   );
   await service.clock.advance(100);
-  const [lock, election, ...rest] = await service.done(guest.locks.list());
+  const [lock, election, ...rest] = await service.done(last.locks.list());
   expect(lock).toMatchObject({
     name: 'elections/x',
     kind: 'lock',
     holder: { node: a.id, host: 'web-"1"', token: held.token },
-    waiters: [{ node: guest.id, host: 'web-3' }],
+    waiters: [{ node: last.id, host: 'web-3' }],
   });
   expect(lock!.holder.ageMs).toBeGreaterThan(2500);
   expect(election).toMatchObject({ name: 'x', kind: 'election', holder: { host: 'web-2' } });
   expect(rest).toEqual([]);
-  expect(guest.instances.at(-1)).toMatchObject({ name: 'web-3', isGuest: true });
-  expect(guest.metrics()).toMatchObject({ locksHeld: 0, locksWaiting: 1 });
+  expect(last.instances.at(-1)).toMatchObject({ name: 'web-3' });
+  expect(last.metrics()).toMatchObject({ locksHeld: 0, locksWaiting: 1 });
   expect(b.metrics()).toMatchObject({ locksHeld: 1, locksAcquired: 1, locksRefused: 1 });
   await service.done(held.release());
   await service.done(waiting);
   expect((await service.done(a.locks.list()))[0]!.holder.ageMs).toBeLessThan(500);
-  expect(guest.metrics().lockWaitSeconds).toBeGreaterThan(3);
+  expect(last.metrics().lockWaitSeconds).toBeGreaterThan(3);
 });
 
 test('each schedule has its metrics, under an escaped label, and their number is bounded', async () => {

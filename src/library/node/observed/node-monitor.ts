@@ -134,7 +134,7 @@ export class NodeMonitor {
 
   #counters(): Counters {
     const { replica, meter } = this.#parts;
-    // A guest has no log, and learns the commit index from the leader.
+    // A new instance has no log yet, and learns the commit index from the leader.
     const statuses = replica.statuses.all('none');
     const index = Math.max(0, ...statuses.map(({ status }) => status.commitIndex));
     if (this.#commitIndex > 0) this.#writes += Math.max(0, index - this.#commitIndex);

@@ -62,7 +62,6 @@ export class Coordination implements NodePart {
       locks: this.locks,
       lockTable: machine.locks,
       observer: this.scheduleMeter,
-      saveStart: instance?.saveRunStart.bind(instance),
       isStoreDown: instance?.isStoreDown.bind(instance),
       isLeader: () => replica.driver.isLeader,
     });

@@ -11,7 +11,6 @@ import { noMachine } from '../../../library/node/interfaces/no-machine.ts';
 import type { AnyStateMachine } from '../../../library/node/interfaces/state-machine.ts';
 import type { KontikiNode } from '../../../library/node/runtime/node.ts';
 import { createPlatform, episodeStats } from '../instances/instances-run.ts';
-import { MemoryJournal } from '../instances/memory-journal.ts';
 import type { Platform } from '../instances/platform.ts';
 import type { Application, Pod, Writes } from '../instances/pod.ts';
 import { SimCheckpoints } from '../instances/sim-checkpoints.ts';
@@ -82,8 +81,7 @@ export class ShopRun {
     this.#store = hasStore
       ? new SimCheckpoints(world, Prng.stream(options.seed, 'store'), chance.pick([20, 20, 200]))
       : null;
-    if (this.#store !== null)
-      Object.assign(this.#store, { journal: new MemoryJournal(), aside: [] });
+    if (this.#store !== null) this.#store.aside = [];
     const application = this.#application();
     this.#platform = createPlatform(
       options,
@@ -118,8 +116,7 @@ export class ShopRun {
     return {
       options: ({ process }) => ({
         compareMs: COMPARE_MS,
-        stateOnEveryInstance: true,
-        ...(this.#store && optionsWithStore({ store: this.#store.for(process, true) })),
+        ...(this.#store && optionsWithStore({ store: this.#store.for(process) })),
       }),
       machine: pod => {
         const release = this.#releases.get(pod);

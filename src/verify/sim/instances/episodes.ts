@@ -6,7 +6,7 @@ import type { Prng } from '../time/prng.ts';
 import type { InstanceFaultClass } from '../types.ts';
 import { expectTakeover, isolatedReplicas, pausedHolder, rejectedPort } from './lease-episodes.ts';
 import type { Platform } from './platform.ts';
-import { CHECKPOINT_MS, LEASE_MS, LOST_AFTER_MS, TTL_MS } from './pod.ts';
+import { LEASE_MS, LOST_AFTER_MS, TTL_MS } from './pod.ts';
 
 type Episode = (platform: Platform, chance: Prng) => Promise<void>;
 
@@ -65,7 +65,7 @@ function strike(platform: Platform, chance: Prng): void {
 
 /** While the journal takes no writes, no voter is replaced. A successor may have to take over, and must lose nothing. */
 function allowForOutage({ parts: { checkpoints, watch } }: Platform): void {
-  if (checkpoints?.journal && checkpoints.fault !== null) watch.expectedFailure ??= 'takeover';
+  if (checkpoints?.fault) watch.expectedFailure ??= 'takeover';
 }
 
 /** Any number of instances is told to stop at once. */
@@ -82,11 +82,11 @@ async function scale(platform: Platform, chance: Prng): Promise<void> {
  * exit.
  */
 async function rollOut(platform: Platform, chance: Prng): Promise<void> {
-  const { world, checkpoints, lease } = platform.parts;
+  const { world, checkpoints } = platform.parts;
   allowForOutage(platform);
   // No instance becomes ready while the store is down.
-  if (lease === 'required' && checkpoints!.fault !== null)
-    world.after(chance.below(5 * LEASE_MS) * 1000, 'check', null, () => checkpoints!.heal());
+  if (checkpoints?.fault)
+    world.after(chance.below(5 * LEASE_MS) * 1000, 'check', null, () => checkpoints.heal());
   const old = chance.shuffle(platform.pods);
   const surge = chance.pick([1, 2, old.length]);
   // A Deployment rounds its 25 % down, so it never stops its only pod first.
@@ -115,9 +115,9 @@ async function vanish(platform: Platform, chance: Prng): Promise<void> {
 async function cutOff(platform: Platform, chance: Prng): Promise<void> {
   const { world, checkpoints } = platform.parts;
   const some = chance.shuffle(platform.pods).slice(chance.between(1, platform.pods.length - 1));
-  // With a journal, a single silent instance holds up no takeover.
-  if (checkpoints?.journal && [1, platform.pods.length - 1].includes(some.length))
-    await expectTakeover(platform);
+  // With a store, a single silent instance holds up no takeover.
+  if (checkpoints !== null && [1, platform.pods.length - 1].includes(some.length))
+    expectTakeover(platform);
   const ms = chance.below(1.8 * LOST_AFTER_MS);
   if (chance.chance(0.7)) platform.cut(some);
   else for (const pod of some) world.pause(pod.process, world.now + ms * 1000);
@@ -127,21 +127,18 @@ async function cutOff(platform: Platform, chance: Prng): Promise<void> {
 async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
   const { watch, checkpoints } = platform.parts;
   watch.expectedFailure = 'loss';
-  // Let the writes so far reach every voter and the checkpoint, so that either must preserve them.
-  // A slow save from before may delay the next one.
-  // A journal needs no such time.
-  if (!checkpoints?.journal)
-    await platform.pass(2000 + (checkpoints ? CHECKPOINT_MS.timeoutMs + CHECKPOINT_MS.everyMs : 0));
+  // Without a store, the writes so far must reach every voter, so that any survivor preserves them.
+  if (checkpoints === null) await platform.pass(2000);
   const { pods, voters } = platform;
   const dead = chance.chance(0.3) ? pods : chance.shuffle(voters).slice(0, majority(voters.length));
-  if (dead === pods && checkpoints?.fault !== null) watch.forgetWrites();
+  if (dead === pods && checkpoints === null) watch.forgetWrites();
   for (const pod of dead) pod.kill();
   platform.start(dead.length);
 }
 
 /** The service shrinks to one or two instances. Of two, one is cut off for long, or crashes. */
 async function fewReplicas(platform: Platform, chance: Prng): Promise<void> {
-  const { watch, listing, checkpoints, anyReplicaCount, lease } = platform.parts;
+  const { watch, listing, checkpoints, anyReplicaCount } = platform.parts;
   if (!anyReplicaCount) return;
   platform.deleteIdle();
   for (const pod of chance.shuffle(platform.pods).slice(chance.between(1, 2))) pod.stop();
@@ -160,7 +157,7 @@ async function fewReplicas(platform: Platform, chance: Prng): Promise<void> {
       await platform.until(
         'the survivor',
         hasTakenOver,
-        TAKE_OVER_MS_MAX + (lease ? 2 * LEASE_MS : 0),
+        TAKE_OVER_MS_MAX + (checkpoints ? 2 * LEASE_MS : 0),
       );
     platform.deleteIdle();
   } else await rollOut(platform, chance);
@@ -194,9 +191,8 @@ async function scaleToZero(platform: Platform, chance: Prng): Promise<void> {
 
 /** New instances that see only each other bootstrap a second cluster; then discovery lists all instances again. */
 async function splitList(platform: Platform, chance: Prng): Promise<void> {
-  const { watch, listing, judge, checkpoints, lease } = platform.parts;
-  if (lease !== null) return isolatedReplicas(platform, chance);
-  checkpoints?.heal();
+  const { watch, listing, judge, checkpoints } = platform.parts;
+  if (checkpoints !== null) return isolatedReplicas(platform, chance);
   const older = platform.pods[0]!.node!.cluster;
   watch.expectedFailure = 'split';
   watch.alarmed.clear();

@@ -18,7 +18,6 @@ import {
 } from '../types.ts';
 import { BatchedNetwork } from './batched-network.ts';
 import { EPISODES, roughStart } from './episodes.ts';
-import { MemoryJournal } from './memory-journal.ts';
 import { Platform } from './platform.ts';
 import type { PodParts } from './pod.ts';
 import { Scripts } from './scripts.ts';
@@ -26,8 +25,6 @@ import { ServiceInvariants } from './service-invariants.ts';
 import { CHECKPOINT_FAULTS, SimCheckpoints } from './sim-checkpoints.ts';
 import { SimDiscovery } from './sim-discovery.ts';
 
-const LEASES = [null, 'optional', 'required', 'required', 'required'] as const;
-const JOURNAL_SHARE = 0.75;
 const LEASE_EPISODES = ['rejectedPort', 'isolatedReplicas', 'pausedHolder', 'pausedHolder'];
 
 export function hasInstanceFaults({ classes }: Plan): boolean {
@@ -44,10 +41,7 @@ export function createPlatform(
   const network = createNetwork(world, seed, plan);
   const chance = Prng.stream(seed, 'instance options');
   const anyReplicaCount = chance.chance(0.6);
-  const checkpoints = chance.chance(0.75) ? new SimCheckpoints(world, chance) : null;
-  const lease = checkpoints && chance.pick(LEASES);
-  if (lease === 'required' && Prng.stream(seed, 'journal').chance(JOURNAL_SHARE))
-    checkpoints!.journal = new MemoryJournal();
+  const checkpoints = chance.chance(0.65) ? new SimCheckpoints(world, chance) : null;
   const parts: PodParts = {
     seed,
     plan,
@@ -58,12 +52,10 @@ export function createPlatform(
     watch: new ServiceInvariants(judge),
     refusing: new Set(),
     rejecting: new Set(),
-    // With three voters more instances are guests.
     voters: Prng.stream(seed, 'voters').pick([3, 5] as const),
     anyReplicaCount,
     checkpoints,
-    lease,
-    hasMesh: lease === 'required' && chance.chance(0.5),
+    hasMesh: checkpoints !== null && chance.chance(0.5),
   };
   return new Platform({ ...parts, ...more }, network);
 }
@@ -112,7 +104,7 @@ export class InstancesRun {
 
   async #episode(number: number, chance: Prng): Promise<void> {
     const platform = this.#platform;
-    const isOfLease = platform.parts.lease !== null && chance.chance(0.4);
+    const isOfLease = platform.parts.checkpoints !== null && chance.chance(0.4);
     const name = chance.pick(
       isOfLease ? LEASE_EPISODES : Object.keys(EPISODES),
     ) as keyof typeof EPISODES;

@@ -4,7 +4,7 @@ import { majority } from '../../../core/raft/quorum.ts';
 import { isHeld, type Lock } from '../../../shared/coordination/locks/lock.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Platform } from './platform.ts';
-import { CHECKPOINT_MS, LEASE_MS, LONG_TTL_MS, type Pod } from './pod.ts';
+import { LEASE_MS, LONG_TTL_MS, type Pod } from './pod.ts';
 
 /** A proxy or firewall refuses or resets the connections between some running instances and the rest. */
 export async function rejectedPort(platform: Platform, chance: Prng): Promise<void> {
@@ -18,7 +18,7 @@ export async function rejectedPort(platform: Platform, chance: Prng): Promise<vo
   );
   // A new leader may be elected too late for the lease of these runs, which is short.
   const isCalm = hasQuorum && !some.some(({ node }) => node!.isLeader) && chance.chance(0.5);
-  if (!isCalm) await expectTakeover(platform);
+  if (!isCalm) expectTakeover(platform);
   for (const group of groups) {
     platform.cut(group);
     for (const { address } of group) rejecting.add(address);
@@ -50,16 +50,16 @@ export async function isolatedReplicas(platform: Platform, chance: Prng): Promis
 export async function pausedHolder(platform: Platform, chance: Prng): Promise<void> {
   if (!(await prepare(platform, chance))) return;
   const standbys = startApart(platform, chance);
-  await expectTakeover(platform);
+  expectTakeover(platform);
   if (chance.chance(0.35)) await pauseAtGrant(platform, standbys, chance);
   await disturb(platform, chance);
   await finish(platform);
 }
 
-/** Returns false if the store has no lease. Often shrinks the service, because single instances have their own rules. */
+/** Returns false without a store. Often shrinks the service, because single instances have their own rules. */
 export async function prepare(platform: Platform, chance: Prng): Promise<boolean> {
-  const { lease, anyReplicaCount, listing } = platform.parts;
-  if (lease === null) return false;
+  const { checkpoints, anyReplicaCount, listing } = platform.parts;
+  if (checkpoints === null) return false;
   const { isWrong } = listing;
   platform.deleteIdle();
   const size = anyReplicaCount ? chance.pick([1, 1, 2, 3, 9]) : chance.pick([3, 9]);
@@ -80,10 +80,8 @@ export function startApart(platform: Platform, chance: Prng): Pod[] {
   return pods;
 }
 
-/** The writes so far reach the checkpoint, so that every successor must have them. */
-export async function expectTakeover(platform: Platform): Promise<void> {
+export function expectTakeover(platform: Platform): void {
   platform.parts.watch.expectedFailure = 'takeover';
-  await platform.pass(1000 + CHECKPOINT_MS.timeoutMs + CHECKPOINT_MS.everyMs);
 }
 
 async function disturb(platform: Platform, chance: Prng): Promise<void> {
@@ -95,7 +93,7 @@ async function disturb(platform: Platform, chance: Prng): Promise<void> {
   }
 }
 
-/** The holder pauses with a long lock that is in no checkpoint, and the standbys ask for the same lock. */
+/** The holder pauses with a long lock, and the standbys ask for the same lock. */
 async function pauseAtGrant(
   platform: Platform,
   standbys: readonly Pod[],
@@ -117,7 +115,7 @@ async function pauseAtGrant(
 }
 
 function disturbStore(platform: Platform, chance: Prng): void {
-  const { checkpoints, lease, watch, judge } = platform.parts;
+  const { checkpoints, judge } = platform.parts;
   const fault = chance.pick([
     'slow',
     'flaky',
@@ -130,8 +128,6 @@ function disturbStore(platform: Platform, chance: Prng): void {
     'some',
   ] as const);
   judge.happened('checkpointFault');
-  // Without the option, a failing store leaves the instances with the guarantees that they have without a lease.
-  if (lease !== 'required') watch.expectedFailure = 'split';
   if (fault !== 'holder' && fault !== 'some') checkpoints!.fault = fault;
   else {
     const pods =
@@ -163,7 +159,4 @@ export async function finish(platform: Platform): Promise<void> {
   platform.start(Math.max(0, 3 - platform.pods.length));
   await platform.settle();
   watch.readsOften = false;
-  if (watch.expectedFailure !== 'split') return;
-  await platform.pass(LONG_TTL_MS);
-  await platform.settle();
 }

@@ -40,7 +40,6 @@ export interface PodParts {
   readonly voters: 3 | 5;
   readonly anyReplicaCount: boolean;
   readonly checkpoints: SimCheckpoints | null;
-  readonly lease: 'required' | 'optional' | null;
   /** Connections are reset instead of refused. */
   readonly hasMesh: boolean;
   /** The addresses of running instances whose cut links refuse connections. */
@@ -175,22 +174,21 @@ export class Pod {
     const options = { cron: `every ${DUE_EVERY_MS}`, missed: 'run-all', ttlMs: TTL_MS } as const;
     node.schedule('job', options, run => this.#parts.watch.ran(this.id, run));
     void this.#work(node);
-    if (this.#parts.lease !== null) void this.#keepReading(node);
+    if (this.#parts.checkpoints !== null) void this.#keepReading(node);
   }
 
   /** Short times, so that a run has many events. */
   #drawnOptions(): Partial<InstanceOptions<Writes>> {
-    const { plan, voters, anyReplicaCount, checkpoints, lease } = this.#parts;
+    const { plan, voters, anyReplicaCount, checkpoints } = this.#parts;
     return {
       voters,
       lostAfterMs: LOST_AFTER_MS,
       anyReplicaCount,
       ...(checkpoints && {
         checkpoint: {
-          store: checkpoints.for(this.process, lease !== null),
+          store: checkpoints.for(this.process),
           ...CHECKPOINT_MS,
           leaseMs: this.#parts.leaseMs ?? LEASE_MS,
-          requireLease: lease === 'required',
         },
       }),
       heartbeatMs: plan.tickMs * plan.heartbeatTicks,
@@ -267,7 +265,7 @@ export class Pod {
       session.propose(operation).then(
         () => {
           recordAnswer(this.#parts, node);
-          watch.wrote(operation, hasJournal(this.#parts));
+          watch.wrote(operation, this.#parts.checkpoints !== null);
         },
         error => watch.applied.failed(operation, error),
       );
@@ -285,18 +283,16 @@ export class Pod {
     await lock.release();
   }
 
-  /** With a journal, writes outlast every takeover and no read is stale, so they are checked in the middle of one too. */
+  /** With a store, writes outlast every takeover and no read is stale, so they are checked in the middle of one too. */
   #writeAndRead(node: KontikiNode<Writes>): void {
     const { watch } = this.#parts;
     const operation = ++watch.counts.operations;
     // A write that no member has received does not show that the cluster is unavailable.
     watch.operationsOutside += Number(node.cluster === 0);
     node.propose(operation).then(
-      () => watch.wrote(operation, hasJournal(this.#parts)),
+      () => watch.wrote(operation, true),
       error => watch.applied.failed(operation, error),
     );
-    // A guest stays one.
-    if (node.instances.some(({ id, isGuest }) => id === this.id && isGuest)) return;
     const check = watch.beginRead(this.id);
     node.read(({ all }) => check(all)).catch(() => {});
   }
@@ -305,8 +301,7 @@ export class Pod {
     while (!this.isStopping) {
       await pause(this.#clock, this.#chance.below(2 * READ_EVERY_MS));
       if (!this.#parts.watch.readsOften) continue;
-      if (this.#parts.checkpoints!.journal !== null && this.#chance.chance(0.3))
-        this.#writeAndRead(node);
+      if (this.#chance.chance(0.3)) this.#writeAndRead(node);
       node.locks.list().then(
         () => recordAnswer(this.#parts, node),
         () => {},
@@ -315,14 +310,10 @@ export class Pod {
   }
 }
 
-function hasJournal({ checkpoints }: PodParts): boolean {
-  return checkpoints?.journal != null;
-}
-
 export function recordAnswer(
-  { lease, watch }: PodParts,
+  { checkpoints, watch }: PodParts,
   { id: node, cluster }: KontikiNode<Writes>,
 ): void {
   // A standby is in no cluster, and the leader has checked the lease for it.
-  if (lease !== null && cluster !== 0) watch.answered(node, cluster);
+  if (checkpoints !== null && cluster !== 0) watch.answered(node, cluster);
 }

@@ -72,7 +72,7 @@ export class Scripts {
     const standbys = startApart(platform, this.#chance);
     // The instances take no long locks, whose TTL in the lease would cover that of the client.
     platform.parts.watch.readsOften = false;
-    await expectTakeover(platform);
+    expectTakeover(platform);
     const name = `script ${platform.started}`;
     const text = () => 'a successor grants a lock that a client still holds';
     this.#cut(first, standbys);

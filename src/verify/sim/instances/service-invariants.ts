@@ -12,7 +12,7 @@ export const DUE_EVERY_MS = 4000;
 export class ServiceInvariants {
   /**
    * `loss`: the cluster may begin again. `takeover`: the old one may also still have a leader, but must not act.
-   * `split`: there may be two, which needs a service without a store or with `requireLease: false`.
+   * `split`: there may be two, which needs a service without a store.
    */
   expectedFailure: 'loss' | 'takeover' | 'split' | null = 'loss';
   /** The next cluster starts from the checkpoint of a graceful stop, so it is another one but has lost nothing. */
@@ -39,7 +39,7 @@ export class ServiceInvariants {
   #highestToken = 0;
   #cluster = 0;
   /** The clusters that have answered calls, in order. */
-  #answering: number[] = [];
+  readonly #answering: number[] = [];
   #acknowledged: number[] = [];
   /** The acknowledged writes that the journal must have. No failure excuses their loss. */
   readonly #stored: number[] = [];
@@ -64,9 +64,8 @@ export class ServiceInvariants {
     );
   }
 
-  /** With a lease, a cluster never answers a call after its successor has. */
+  /** With a store, a cluster never answers a call after its successor has. */
   answered(node: NodeId, cluster: number): void {
-    if (this.expectedFailure === 'split') this.#answering = [];
     if (!this.#answering.includes(cluster)) this.#answering.push(cluster);
     const newest = this.#answering.at(-1);
     const text = () => `cluster ${cluster} acknowledges a call after cluster ${newest} has`;

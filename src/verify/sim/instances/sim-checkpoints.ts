@@ -50,8 +50,7 @@ export class SimCheckpoints {
   fault: CheckpointFault | null = null;
   /** Added to each call. */
   latencyMs = 0;
-  /** Null for a store without the methods of the journal. */
-  journal: MemoryJournal | null = null;
+  journal: MemoryJournal = new MemoryJournal();
   newest: Stored | null = null;
   /** All states that were set aside; a real store keeps the last ten. Null for a store that keeps none. */
   aside: (readonly Uint8Array[])[] | null = null;
@@ -75,7 +74,7 @@ export class SimCheckpoints {
     this.newest = null;
     this.lease = NO_LEASE;
     this.#storedLease = null;
-    this.journal &&= new MemoryJournal();
+    this.journal = new MemoryJournal();
   }
 
   heal(): void {
@@ -85,10 +84,10 @@ export class SimCheckpoints {
   }
 
   /** The store as one process sees it. */
-  for(process: Process, hasLease: boolean): CheckpointStore {
+  for(process: Process): CheckpointStore {
     return {
-      ...(hasLease && this.#leaseFor(process)),
-      ...(this.journal && this.#journalFor(process)),
+      ...this.#leaseFor(process),
+      ...this.#journalFor(process),
       ...(this.aside && {
         saveAside: (state: AsyncIterable<Uint8Array>) => this.#saveAside(process, state),
       }),
@@ -135,10 +134,12 @@ export class SimCheckpoints {
     };
   }
 
-  #journalFor(process: Process): Partial<CheckpointStore> {
+  #journalFor(
+    process: Process,
+  ): Omit<CheckpointStore, 'save' | 'load' | 'loadLease' | 'saveLease'> {
     const call = async <T>(blockedBy: CheckpointFault, operate: (journal: MemoryJournal) => T) => {
       if (this.fault === blockedBy) throw new Error(`the store is ${blockedBy}`);
-      return this.#later(process, () => operate(this.journal!));
+      return this.#later(process, () => operate(this.journal));
     };
     return {
       loadJournal: after =>

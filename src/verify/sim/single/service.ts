@@ -4,7 +4,6 @@
 import { optionsWithStore } from '../../../library/instances/base/defaults.ts';
 import { isHeld } from '../../../shared/coordination/locks/lock.ts';
 import { createPlatform, episodeStats } from '../instances/instances-run.ts';
-import { MemoryJournal } from '../instances/memory-journal.ts';
 import type { Platform } from '../instances/platform.ts';
 import type { Application, Pod } from '../instances/pod.ts';
 import { SimCheckpoints } from '../instances/sim-checkpoints.ts';
@@ -41,9 +40,8 @@ export async function runSingleServiceFault(
   const world = new World();
   const calls = new ServiceCalls(world);
   const checkpoints = new SimCheckpoints(world, Prng.stream(seed, 'store'), STORE_MS_MAX);
-  checkpoints.journal = new MemoryJournal();
   const application: Application = {
-    options: pod => optionsWithStore({ store: checkpoints.for(pod.process, true) }),
+    options: pod => optionsWithStore({ store: checkpoints.for(pod.process) }),
     run: (...args) => calls.run(...args),
   };
   const hasMesh = chance.chance(0.3);

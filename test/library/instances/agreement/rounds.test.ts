@@ -268,7 +268,6 @@ describe('repair()', () => {
     const replica = {
       driver,
       membership: {},
-      guest: { fetchState: () => m.did.push('fetch state') },
       report: () => ({ raft: { leader: m.node.leader } }),
     };
     const from = m.clock.now();
@@ -298,7 +297,7 @@ describe('repair()', () => {
   test('repair() works on a standby, which learns of the leader and the round only when it reads', async () => {
     const m = compared().standBy();
     const ended = repair(m, 3, () => {
-      if (m.did.includes('fetch state')) m.node.leader = 3;
+      m.node.leader = 3;
       if (m.record.table.keep === 3) m.round();
     });
     await m.clock.advance(500);

@@ -82,5 +82,5 @@ function changesBackup({ kind, data }: Entry): boolean {
   const command = internalCommandOf(data);
   if (command === null) return true;
   if (command.kind === 'map') return command.order.map !== LAST_BACKUP.map;
-  return command.kind !== 'lock' && traitsOf(command).checkpoint !== 'none';
+  return command.kind !== 'lock' && traitsOf(command).isChange;
 }

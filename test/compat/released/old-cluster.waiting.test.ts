@@ -14,7 +14,7 @@ import {
   type Start,
 } from './starters.ts';
 
-const STEP = /0\.12 .*first.*docs\/operate\/upgrade\.md/;
+const STEP = /0\.13 .*first.*docs\/operate\/upgrade\.md/;
 const WAIT = { timeout: 60_000 };
 
 /** Three nodes of the release, of which the last has stopped. The first holds a lock. */
@@ -35,9 +35,9 @@ async function waitsAndNamesTheStep(node: Node): Promise<void> {
   expect(node.health().isReady).toBe(false);
 }
 
-test('a node with a disk waits beside 0.10, and can go back to it', WAIT, async () => {
+test('a node with a disk waits beside 0.12, and can go back to it', WAIT, async () => {
   const start = await nodeStarter();
-  const { release, nodes, lock } = await oldCluster(start, '346d8cb');
+  const { release, nodes, lock } = await oldCluster(start, '0fc000e');
   nodes[2] = await start(present, 2, {});
   await waitsAndNamesTheStep(nodes[2]);
   await nodes[2].close();
@@ -47,9 +47,9 @@ test('a node with a disk waits beside 0.10, and can go back to it', WAIT, async 
 });
 
 test.each([
-  ['346d8cb', 'none', {}],
-  ['346d8cb', 'shared', {}],
-  ['346d8cb', 'isolated', {}],
+  ['0fc000e', 'none', {}],
+  ['0fc000e', 'shared', {}],
+  ['0fc000e', 'isolated', {}],
   [LAST_RELEASE, 'none', { finishUpgrade: false }],
 ] as const)(
   'an instance waits beside %s, with the store %s and %j',

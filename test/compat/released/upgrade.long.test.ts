@@ -93,13 +93,13 @@ if (IS_PROOF)
   );
 
 test.skipIf(!hasHistory())(
-  'a member that is updated beside those of 0.10 names the step, and can go back',
+  'a member that is updated beside those of 0.12 names the step, and can go back',
   () =>
-    underLoad('346d8cb', async ({ before, now, workload }) => {
+    underLoad('0fc000e', async ({ before, now, workload }) => {
       expect(await before.member(0).terminate()).toBe(0);
       const identity = identityOf(before, 0);
       now.spawn(0);
-      await now.member(0).waitForOutput('Upgrade all nodes to 0.12 first');
+      await now.member(0).waitForOutput('Upgrade all nodes to 0.13 first');
       await workload.timeToWrite(20_000);
       expect((await fetch(`http://${now.endpoints[0]}/readyz`)).status).toBe(503);
       await change(now, before, 0);

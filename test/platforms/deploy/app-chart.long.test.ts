@@ -115,8 +115,7 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     ]);
     const [settings] = objects['Job/shop-prepare'].spec.template.spec.containers[0].args;
     expect(JSON.parse(settings).spread).toBe('auto');
-    const even = render({ spread: { nodes: 'DoNotSchedule' } })['StatefulSet/shop'].spec.template
-      .spec;
+    const even = render('spread: { nodes: DoNotSchedule }')['StatefulSet/shop'].spec.template.spec;
     expect(even.topologySpreadConstraints[0]).toEqual({
       ...pod.topologySpreadConstraints[0],
       minDomains: undefined,

@@ -23,7 +23,6 @@ import { runUnderInit } from './under-init.ts';
 export interface RunFlags extends DataFlags, LogFlags {
   readonly ready: string;
   readonly port?: number;
-  readonly appPort?: never;
   readonly dataDir?: string;
   readonly release?: string;
   readonly backup?: string;

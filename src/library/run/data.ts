@@ -62,7 +62,7 @@ export function dataTaker(settings: DataSettings, context: DataContext): () => D
 export function checkConfirmed(settings: DataSettings, outlivesMachine: boolean): void {
   if ('dir' in settings || settings.isConfirmed || !outlivesMachine) return;
   throw invalid(
-    `--file alone replicates only ${settings.file}, so a failover or a restore would lose the application's uploads, keys and other databases. Give --dir the folder with all its data. If it keeps nothing else, or to upgrade from 0.12 first, add --file-only or set KONTIKI_FILE_ONLY=true (docs/guide/existing-app.md).`,
+    `--file alone replicates only ${settings.file}, so a failover or a restore would lose the application's uploads, keys and other databases. Give --dir the folder with all its data. If it keeps nothing else, add --file-only or set KONTIKI_FILE_ONLY=true (docs/guide/existing-app.md).`,
   );
 }
 

@@ -58,7 +58,7 @@ export interface FailedStart {
 export interface ReleaseFailure extends FailedStart {
   /** The number of this release's failures. */
   readonly count: number;
-  /** False if the start has failed. Absent before cluster format 13. */
+  /** False if the start has failed. Absent for a failure that 0.12 has stored. */
   readonly hasServed?: boolean;
 }
 

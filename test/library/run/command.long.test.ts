@@ -431,7 +431,6 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
 
   test.for([
     [{ env: { KONTIKI_ONE_MACHINE: undefined, NODE_ENV: 'production' } }, 'Set KONTIKI_PEERS'],
-    [{ flags: ['--app-port', '8080'] }, 'listen on $PORT'],
     [
       {
         env: {

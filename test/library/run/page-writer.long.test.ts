@@ -46,12 +46,9 @@ test.each(IS_PROOF ? [...Array(100).keys()] : [1, 2])('seed %i', async seed => {
   const background: Promise<unknown>[] = [];
   const later = (ms: number, work: () => Promise<unknown>) =>
     background.push(pause(world.clock, dice.between(0, ms)).then(work));
-  let format = dice.pick([12, 13]);
   for (const state of states) {
     const propose = state.propose.bind(state);
-    vi.spyOn(state, 'clusterFormat', 'get').mockImplementation(() => format);
     state.propose = async (command, signal) => {
-      expect(format).toBe(13);
       if (dice.chance(0.3)) later(200, () => propose(command, signal));
       if (dice.chance(0.2)) await pause(world.clock, dice.between(1, 10));
       if (dice.chance(0.85)) return propose(command, signal);
@@ -69,7 +66,6 @@ test.each(IS_PROOF ? [...Array(100).keys()] : [1, 2])('seed %i', async seed => {
     pages.slice(0, count).map(page => hexOf(page).padEnd(2 * PAGE_SIZE, '0'));
   let changes = 0;
   for (let round = 0; round < 40; round++) {
-    if (dice.chance(0.1)) format = 13;
     const next = [...image];
     const count = dice.chance(0.3) ? dice.between(1, 8) : pageCount || 1;
     const changed = (number: number): Page => {

@@ -84,7 +84,7 @@ export async function proxyFor(route: Route | null, options: Partial<ProxyOption
   const logged: string[] = [];
   const log = (_: string, line: string) => void logged.push(line);
   const proxy = new ProxyServer({ log, peerSockets: socketsWith(1), ...options });
-  const router = { route, epoch: 1, encrypts: true, isLive: true, isReady: true, onTick() {} };
+  const router = { route, epoch: 1, isLive: true, isReady: true, onTick() {} };
   await proxy.listen(HOST, port);
   proxy.routeBy(router);
   const timer = setInterval(() => router.onTick(), 10);

@@ -551,12 +551,11 @@ describe('the proxy', () => {
 
     const stranger = await proxyFor(remote, { peerSockets: socketsWith(2) });
     expect(await stranger.proxy.probe(remote)).toContain('another secret');
-    standby.router.route = { ...remote, peerHost: null };
-    const plain = send(standby.port, { method: 'POST' }, 'password');
+    const inClear = await proxyFor(remote, { peerSockets: null });
+    const plain = send(inClear.port, { method: 'POST' }, 'password');
     expect([await isPending(plain), seen.length]).toEqual([true, 1]);
-    // Beside launchers of 0.12.
-    active.router.encrypts = false;
-    expect((await plain).status).toBe(200);
+    await inClear.proxy.close(0);
+    expect((await plain).status).toBe(503);
   });
 
   const hasAddress = Object.values(networkInterfaces())
@@ -566,10 +565,10 @@ describe('the proxy', () => {
   test.runIf(requirement('an address beyond loopback', hasAddress))(
     'lets only a local client reach the application from loopback',
     async () => {
-      const { active, standby } = await setUp(({ socket }, response) =>
-        response.end(socket.remoteAddress),
+      const { active, standby } = await setUp(
+        ({ socket }, response) => response.end(socket.remoteAddress),
+        { peerSockets: null },
       );
-      active.router.encrypts = false;
       const from = async (address: string) => {
         const headers = { [FORWARDED]: 'key', 'Keep-Alive': `sender="${address} 1"` };
         return (await send(active.port, { headers })).body;

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReadyCopy } from '../../../src/library/run/copy/ready-copy.ts';
-import { withAccess } from '../../../src/library/run/decisions/roster.ts';
 import { storedFile } from '../../../src/library/run/launcher/stored-file.ts';
 import { PageWriter, type Part } from '../../../src/library/run/state/page-writer.ts';
 import { RunState } from '../../../src/library/run/state/run-state.ts';
@@ -18,19 +17,13 @@ const NEVER = new AbortController().signal;
 /** A chunk has four or eight such pages. */
 const PAGE_SIZES = [65_536, 32_768];
 
-async function opened({ isUpgraded = true } = {}) {
+async function opened() {
   const folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-copy-'));
   const world = new VirtualLaunchers(1, 1);
   onTestFinished(() => world.run(world.cluster.close()).finally(folder.remove));
   await world.run(world.cluster.start());
   const state = new RunState(world.cluster.node(1));
-  const access = isUpgraded ? { mode: 0o600, uid: 0, gid: 0 } : undefined;
-  await world.run(
-    state.open(
-      withAccess(access, roster => roster),
-      NEVER,
-    ),
-  );
+  await world.run(state.open(roster => roster, NEVER));
   let epoch = 0;
   const claim = () => world.run(PageWriter.claim(state, { cluster: 1, epoch: ++epoch }, NEVER));
   const current = vi.fn(() => storedFile(state, state.pointer));
@@ -97,12 +90,11 @@ test.each(IS_PROOF ? [...Array(50).keys()] : [1])(
 );
 
 test.each([
-  ['a small batch', true, () => {}, 0],
-  ['a launcher of 0.12 may write', false, () => {}, 3],
-  ['the state may have been repaired', true, (_: string, state: RunState) => state.outages++, 3],
-  ['another program has replaced it', true, (path: string) => fs.writeFileSync(path, 'other'), 3],
-])('the chunks that an update compares after %s', async (_, isUpgraded, disturb, chunks) => {
-  const { state, copy, current, write, copied } = await opened({ isUpgraded });
+  ['a small batch', () => {}, 0],
+  ['the state may have been repaired', (_: string, state: RunState) => state.outages++, 3],
+  ['another program has replaced it', (path: string) => fs.writeFileSync(path, 'other'), 3],
+])('the chunks that an update compares after %s', async (_, disturb, chunks) => {
+  const { state, copy, current, write, copied } = await opened();
   await write(Array(12).fill(1));
   await copy.catchUp(current);
   disturb(copy.root, state);

@@ -61,7 +61,7 @@ export class ReadyCopy {
   *#steps(current: () => StoredPages, known: Mark | null): Steps<Mark> {
     const start = current();
     const { generation } = start;
-    const continues = generation !== null && generation === known?.generation;
+    const continues = generation === known?.generation;
     let from = continues && start.batch >= known.batch ? known.batch : null;
     if (from === null) {
       const [news, stored] = yield* newsAfter(0, current);
@@ -73,8 +73,6 @@ export class ReadyCopy {
       yield* removeAt(`${this.root}-moving`);
       yield* checkCopy(this, stored, Infinity, this.#progress());
       from = stored.batch;
-      // A launcher of 0.12 does not give its batch to the rows that it overwrites.
-      if (generation === null) return { batch: from, generation };
     } else if (this.#stampsMs !== null)
       yield* checkCopy(this, start, this.#stampsMs, this.#progress());
     if (from === current().batch) return { batch: from, generation };

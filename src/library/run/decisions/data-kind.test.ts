@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type Fit, fitOf, type KindFacts } from './data-kind.ts';
 
 const GAINING: KindFacts = {
-  ...{ self: 1, stored: 'file', clusterFormat: 13 },
+  ...{ self: 1, stored: 'file' },
   ...{ hasDir: true, hasFile: true, filesFrom: 1 },
 };
 
@@ -11,9 +11,6 @@ test.each<[Partial<KindFacts>, Fit]>([
   [{ filesFrom: 2 }, 'awaitsFiles'],
   [{ filesFrom: undefined }, 'needsFilesFrom'],
   [{ hasFile: false }, 'needsFile'],
-  [{ clusterFormat: 12 }, 'awaitsUpgrade'],
-  [{ clusterFormat: 12, stored: 'none' }, 'awaitsUpgrade'],
-  [{ clusterFormat: 12, hasDir: false }, 'fits'],
   [{ stored: 'none', hasFile: false, filesFrom: undefined }, 'fits'],
   [{ stored: 'folder', filesFrom: 2 }, 'fits'],
   [{ stored: 'folder', hasDir: false }, 'needsDir'],

@@ -3,13 +3,9 @@
 
 import type { NodeId } from '../../../core/raft/types.ts';
 
-/** The first cluster format whose launchers all know folders. */
-export const FOLDER_FORMAT = 13;
-
 export interface KindFacts {
   readonly self: NodeId;
   readonly stored: 'none' | 'file' | 'folder';
-  readonly clusterFormat: number;
   /** Whether the launcher has --dir, and whether it has --file. */
   readonly hasDir: boolean;
   readonly hasFile: boolean;
@@ -18,15 +14,13 @@ export interface KindFacts {
 }
 
 /** A launcher that `gives` adds its folder to the cluster's file when it wins. Those that await or need something don't campaign. */
-export type Fit =
-  'fits' | 'gives' | 'awaitsUpgrade' | 'awaitsFiles' | 'needsDir' | 'needsFile' | 'needsFilesFrom';
+export type Fit = 'fits' | 'gives' | 'awaitsFiles' | 'needsDir' | 'needsFile' | 'needsFilesFrom';
 
 export function fitOf(facts: KindFacts): Fit {
   const { self, stored, hasDir, filesFrom } = facts;
   if (!hasDir) return stored === 'folder' ? 'needsDir' : 'fits';
   if (stored === 'file' && !facts.hasFile) return 'needsFile';
   if (stored === 'file' && filesFrom === undefined) return 'needsFilesFrom';
-  if (facts.clusterFormat < FOLDER_FORMAT && stored !== 'folder') return 'awaitsUpgrade';
   if (stored !== 'file') return 'fits';
   return filesFrom === self ? 'gives' : 'awaitsFiles';
 }
@@ -37,8 +31,6 @@ export function misfitText(fit: Fit, filesFrom: string): string | null {
     case 'fits':
     case 'gives':
       return null;
-    case 'awaitsUpgrade':
-      return '--dir takes effect once every member runs this release of Kontiki, and is connected. Update the others.';
     case 'awaitsFiles':
       return `the cluster has only the database so far. It gains the folder once ${filesFrom} runs with --dir, --files-from and the current release.`;
     case 'needsDir':

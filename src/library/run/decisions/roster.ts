@@ -4,8 +4,6 @@
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { FailedStart, ReleaseFailure } from '../../../shared/health/application.ts';
 
-/** From this cluster format on, the roster has `failures`, `stop` and `isChosen`. */
-export const HISTORY_FORMAT = 13;
 const FAILED_RELEASES_MAX = 5;
 
 /** What a member of a cluster without data has at the path of the file. */
@@ -35,7 +33,7 @@ export interface LauncherRecord {
   /** An operator has asked it to run the application. The next start that serves, or its own failure, ends that. */
   readonly isChosen?: true;
   readonly offer?: Offer | undefined;
-  /** Absent before cluster format 13, like `unreached`. */
+  /** Absent until the launcher has probed the others, like `unreached`. */
   readonly address?: Address;
   /** The launchers to whose address it can't connect. */
   readonly unreached?: readonly NodeId[];
@@ -69,7 +67,7 @@ export interface Roster {
   readonly failures?: readonly ReleaseFailure[];
   /** The hash of the file with which the cluster began. */
   readonly seed: string | null;
-  /** As the active node has last seen it. Absent before cluster format 13. */
+  /** As the active node has last seen it. Absent for a folder, and in a roster of 0.12. */
   readonly access?: FileAccess;
   readonly launchers: Readonly<Record<NodeId, LauncherRecord>>;
 }

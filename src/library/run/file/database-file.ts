@@ -141,7 +141,7 @@ export class LocalFile extends LocalData implements DatabaseFile {
     const stored = current();
     await this.tryToCopy(async () => {
       this.#prepareCopy(stored);
-      if (stored.generation !== null) await this.copy.catchUp(current);
+      await this.copy.catchUp(current);
     });
   }
 

@@ -23,7 +23,7 @@ export function giveAccess(path: string, database: string, access: FileAccess | 
   works(() => fs.chmodSync(path, 0o600 | (access.mode & (hasGroup ? 0o077 : 0o007))));
 }
 
-/** A cluster of format 12 has recorded no mode, so the file is for those who may write its folder. */
+/** A roster of 0.12 has no mode, so the file is for those who may write its folder. */
 function shareWithWriters(path: string, folder: string): void {
   const { uid, gid, mode } = fs.statSync(folder);
   // In a folder such as /tmp, users can't replace each other's files.

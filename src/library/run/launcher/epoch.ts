@@ -7,21 +7,14 @@ import type { StartProgress } from '../../../core/base/launcher-status.ts';
 import type { Log } from '../../../core/base/log.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
-import {
-  type FileAccess,
-  HISTORY_FORMAT,
-  type Serving,
-  served,
-  stoppedServing,
-  withAccess,
-} from '../decisions/roster.ts';
+import { type Serving, served, stoppedServing, withAccess } from '../decisions/roster.ts';
 import { Deposed, PageWriter } from '../state/page-writer.ts';
 import type { RunNode, RunState } from '../state/run-state.ts';
 import { Gate } from './gate.ts';
 import { OpenRequests } from './open-requests.ts';
 import type { LocalRoute } from './route.ts';
 import { withRelease } from './serving-log.ts';
-import type { Application, DatabaseFile, Exit, Site, Unready } from './site.ts';
+import type { Application, Exit, Site, Unready } from './site.ts';
 import { storedFile } from './stored-file.ts';
 
 export const ELECTION = 'application';
@@ -66,7 +59,6 @@ export interface Outcome {
   readonly isComplete: boolean;
 }
 
-const FILE_ACCESS_FORMAT = 13;
 const POLL_MS = 50;
 const LAST_PASS_MS = 100;
 /** A start that is not ready is logged after this time. The pause then grows, unless the ready path answers otherwise. */
@@ -201,7 +193,7 @@ export class Epoch {
     const gate = new Gate({ changes, writer, confirm: () => this.#confirm(), ended: this.#ended });
     const { host, port, release } = settings;
     const serving: Serving = { epoch, node: node.id, host, port, key: settings.newKey() };
-    await gate.open(withAccess(accessToRecord(node, site.file), served(serving, release)));
+    await gate.open(withAccess(site.file.access(), served(serving, release)));
     this.#servesSince = clock.now();
     this.servesSince = Math.floor(wallOf(clock));
     const after = secondsSince(clock, begunAt);
@@ -298,8 +290,8 @@ export class Epoch {
 
   /** Replicates a chmod or chown. After a failure, the next call tries again. */
   async #recordAccess(): Promise<void> {
-    const { node, state, site } = this.#parts;
-    const access = accessToRecord(node, site.file);
+    const { state, site } = this.#parts;
+    const access = site.file.access();
     if (access === undefined || JSON.stringify(access) === JSON.stringify(state.roster.access))
       return;
     await state.change(
@@ -310,12 +302,11 @@ export class Epoch {
 
   /** Rule 11. The gate stays open, so that the application can still answer while it shuts down. */
   async #finish({ gate, requests, epoch }: LocalRoute): Promise<void> {
-    const { node, state, settings, clock, log } = this.#parts;
+    const { state, settings, clock, log } = this.#parts;
     const stepMs = settings.stopMs / 3;
     const within = (work: Promise<unknown>) => this.#unlessEnded(waitAtMost(clock, stepMs, work));
     this.#setRoute(null);
-    const reason = node.clusterFormat >= HISTORY_FORMAT ? this.#stopReason : null;
-    state.change(stoppedServing(epoch, reason), this.#ended.signal).catch(() => {});
+    state.change(stoppedServing(epoch, this.#stopReason), this.#ended.signal).catch(() => {});
     await within(Promise.all([requests.finished(), this.#recordAccess().catch(() => {})]));
     requests.cut('endless');
     await this.#unlessEnded(this.#application!.stop(stepMs));
@@ -377,10 +368,6 @@ export class Epoch {
       });
     if (route !== before) this.#parts.routeChanged();
   }
-}
-
-export function accessToRecord(node: RunNode, file: DatabaseFile): FileAccess | undefined {
-  return node.clusterFormat >= FILE_ACCESS_FORMAT ? file.access() : undefined;
 }
 
 function secondsSince(clock: Clock, from: number): string {

@@ -10,7 +10,7 @@ import { type Offer, offered, replacing, seeded, withAccess } from '../decisions
 import { firstData } from '../decisions/succession.ts';
 import type { PageWriter } from '../state/page-writer.ts';
 import type { RunNode, RunState } from '../state/run-state.ts';
-import { accessToRecord, type LauncherSettings } from './epoch.ts';
+import type { LauncherSettings } from './epoch.ts';
 import type { DatabaseFile, StoredPages } from './site.ts';
 import { storedFile } from './stored-file.ts';
 
@@ -98,7 +98,7 @@ export class FileKeeper {
         );
       if (isOwn) {
         log('info', `the cluster begins with ${file.path}`);
-        const change = withAccess(accessToRecord(node, file), seeded(first.hash));
+        const change = withAccess(file.access(), seeded(first.hash));
         await writer.write(this.#read(file.path, writer), change);
         log(
           'info',
@@ -158,7 +158,7 @@ export class FileKeeper {
   #fitOf({ batch, format }: Pointer): Fit {
     const { node, file, settings } = this.#parts;
     return fitOf({
-      ...{ self: node.id, clusterFormat: node.clusterFormat },
+      self: node.id,
       stored: batch === 0 ? 'none' : format === FORMATS.folder ? 'folder' : 'file',
       ...{ hasDir: file.isFolder, hasFile: file.database !== undefined },
       filesFrom:
@@ -235,7 +235,7 @@ export class FileKeeper {
     const stored = storedFile(state, writer.pointer);
     const kept = stored.batch === 0 ? null : await file.keep(stored);
     // A replacement leaves the mode as it was.
-    const access = source === file.path ? accessToRecord(node, file) : undefined;
+    const access = source === file.path ? file.access() : undefined;
     await writer.write(this.#read(source, writer), withAccess(access, replacing(node.id, false)));
     return kept;
   }

@@ -15,7 +15,6 @@ import { FORMATS } from '../../sqlite/import-export/page-tables.ts';
 import {
   EMPTY_ROSTER,
   failed,
-  HISTORY_FORMAT,
   type Roster,
   type RosterChange,
   registered,
@@ -141,10 +140,6 @@ export class Launcher implements Router {
   get route(): Route | null {
     if (this.#state.kind === 'running') return this.#state.epoch.route;
     return this.#forwarding?.epoch === this.epoch ? this.#forwarding : null;
-  }
-
-  get encrypts(): boolean {
-    return this.#ports.encrypts;
   }
 
   get epoch(): number {
@@ -451,9 +446,7 @@ export class Launcher implements Router {
     log('error', `${what}: ${failure.reason}${next}`);
     const { release } = settings;
     const record = this.reporter.failed({ ...failure, release }, output);
-    const last = failed(node.id, record, this.#isOnTrial);
-    const change =
-      node.clusterFormat >= HISTORY_FORMAT ? withHistory(servedMs !== null, last) : last;
+    const change = withHistory(servedMs !== null, failed(node.id, record, this.#isOnTrial));
     await waitAtMost(clock, leaseMsOf(settings), state.change(change, this.#stopping.signal));
   }
 }

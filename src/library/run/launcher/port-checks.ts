@@ -27,8 +27,6 @@ interface Check {
   problem: string;
 }
 
-/** From this cluster format on, launchers encrypt their requests and record their ports. */
-const PORTS_FORMAT = 13;
 const PAUSE_MS = { afterSuccess: 10_000, afterFailure: 1000 };
 const FAILURES_MIN = 3;
 const UNCHECKED: Check = { isRunning: false, dueAt: 0, failures: 0, endsAt: 0, problem: '' };
@@ -46,15 +44,11 @@ export class PortChecks {
     this.#parts = parts;
   }
 
-  get encrypts(): boolean {
-    return this.#parts.node.clusterFormat >= PORTS_FORMAT;
-  }
-
   portOf(node: NodeId, { host, port }: Address): LauncherPort {
     const member = this.#parts.node.members.list().find(({ id }) => id === node);
     // A member that was just removed may still serve.
     const peerHost = member === undefined ? host : hostOf(member.address);
-    return { node, host, port, peerHost: this.encrypts ? peerHost : null };
+    return { node, host, port, peerHost };
   }
 
   /** Null unless that launcher runs, and its port can't be reached. */
@@ -79,7 +73,7 @@ export class PortChecks {
         void this.#probe(this.portOf(id, address), check, endsAt);
       isDecided &&= check.failures === 0 ? !check.isRunning : check.failures >= FAILURES_MIN;
     }
-    this.isRecorded = isDecided && this.encrypts && this.#record(roster);
+    this.isRecorded = isDecided && this.#record(roster);
   }
 
   async #probe(other: LauncherPort, check: Check, endsAt: number): Promise<void> {

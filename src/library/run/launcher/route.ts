@@ -6,8 +6,8 @@ import type { OpenRequests } from './open-requests.ts';
 
 /** The port of another launcher's proxy. */
 export interface LauncherPort extends Pick<Serving, 'node' | 'host' | 'port'> {
-  /** The host of its peer address, which its certificate names. Null while the launchers do not encrypt. */
-  readonly peerHost: string | null;
+  /** The host of its peer address, which its certificate names. */
+  readonly peerHost: string;
 }
 
 export interface LocalRoute extends Omit<Serving, 'node'> {
@@ -23,8 +23,6 @@ export interface Router {
   readonly route: Route | null;
   /** The token of the election's holder; 0 if it has none. */
   readonly epoch: number;
-  /** Whether the launchers use and demand the encryption of the peers, if those have one. */
-  readonly encrypts: boolean;
   readonly isLive: boolean;
   readonly isReady: boolean;
   /** Is called every 50 ms, and whenever `route` may have changed. */

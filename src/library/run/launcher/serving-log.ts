@@ -40,7 +40,6 @@ export class ServingLog {
     this.#logged = current && { ...current, failedAt: failure?.at };
     if (before !== null) {
       const ofFailure = failure?.at !== before.failedAt && failure?.reason;
-      // Before cluster format 13, an orderly stop records no reason.
       const isLost = serving?.epoch === before.epoch;
       const why =
         (stop?.epoch === before.epoch && stop.reason) ||

@@ -29,8 +29,8 @@ export interface StoredPages extends StoredFile {
   readonly isFolder: boolean;
   /** That of a single file. */
   readonly access: FileAccess | undefined;
-  /** While it stays the same, rowsAfter() has every change. Null while launchers of 0.12 may write. */
-  readonly generation: number | null;
+  /** While it stays the same, rowsAfter() has every change. */
+  readonly generation: number;
   /** Throws if there is a later batch. */
   checkIsCurrent(): void;
   /** These are readChunk(), readRows() and readEntries(). */

@@ -8,8 +8,6 @@ import type { StoredPages } from './site.ts';
 export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSignal): StoredPages {
   const { batch, pageSize, pageCount } = pointer;
   const [{ access }, isFolder] = [state.roster, pointer.format === FORMATS.folder];
-  // 0.12 leaves the batch of a row that it overwrites. A state with `access` is from after its last write.
-  const mayMissRows = batch > 0 && !isFolder && access === undefined;
   const open = (): RunState => {
     signal?.throwIfAborted();
     return state;
@@ -19,7 +17,7 @@ export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSign
   };
   return {
     ...{ batch, pageSize, pageCount, isFolder, access, checkIsCurrent },
-    generation: mayMissRows ? null : state.outages,
+    generation: state.outages,
     chunk(first) {
       checkIsCurrent();
       return state.chunk(batch, { id: 0, pageSize, pageCount }, first);

@@ -3,7 +3,7 @@
 import { pause, waitAtMost } from '../../../core/base/clock.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { ApplicationNode, ApplicationStatus } from '../../../shared/health/application.ts';
-import { choosing, HISTORY_FORMAT, type Roster, type RosterChange } from '../decisions/roster.ts';
+import { choosing, type Roster, type RosterChange } from '../decisions/roster.ts';
 import { ELECTION, type EpochParts, leaseMsOf } from './epoch.ts';
 
 type TransferParts = Pick<EpochParts, 'node' | 'state' | 'settings' | 'clock'>;
@@ -85,7 +85,6 @@ function refusalOf(
   { id, name, role, release: its, lacksRoom }: ApplicationNode,
 ): string | null {
   const { roster } = parts.state;
-  if (parts.node.clusterFormat < HISTORY_FORMAT) return 'the upgrade from 0.12 is not finished';
   if (active === null) return `it serves on no node. ${waitsFor?.replace(/\.$/, '')}`;
   if (role === 'unreachable') return `${name} does not answer`;
   if (its !== release)

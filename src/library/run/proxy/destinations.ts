@@ -54,15 +54,14 @@ export class Destinations {
   launcher({ node, host, port, peerHost }: LauncherPort): Destination {
     const target = { host, port, peer: node, purpose: 'question' } as const;
     const sockets = this.#peerSockets;
-    const isSecure = sockets !== null && peerHost !== null;
     const dial = (ready: () => void) =>
-      isSecure
+      sockets !== null
         ? sockets.dial({ ...target, certifiedHost: peerHost }, ready)
         : new ReadingSocket()
             .setNoDelay(true)
             .setKeepAlive(true, KEEP_ALIVE_MS)
             .connect({ host, port, lookup: lookupFor(target) }, ready);
-    const name = `${host} ${port} ${isSecure}`;
+    const name = `${host} ${port}`;
     return { name, ownName: name, isApplication: false, dial };
   }
 

@@ -51,8 +51,8 @@ test('the active launcher learns the sender from a standby, and not from its cli
   const forged = senderLine(senderAt('127.0.0.1'));
   const head = requestHead(requestWith(forged), sender, senderLine(sender));
   expect(forwardedSender(requestWith(...head.split('\r\n').slice(1, -2)))).toEqual(sender);
-  const of012 = requestWith('X-Forwarded-For: 127.0.0.1, 203.0.113.9');
-  expect(forwardedSender(of012)).toMatchObject({ address: '203.0.113.9', isPrivate: false });
+  const unnamed = requestWith('X-Forwarded-For: 127.0.0.1');
+  expect(forwardedSender(unnamed)).toMatchObject({ address: 'unknown', isPrivate: false });
 });
 
 test.each([

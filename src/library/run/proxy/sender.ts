@@ -32,17 +32,16 @@ export function senderAt(address: string, id = `${PROCESS}-${++connections}`): S
   return { address: plain, id, isPrivate: isPrivate(plain) };
 }
 
-/** It is a parameter of `Keep-Alive` because launchers of 0.12 remove that field too, so no client can forge it. */
+/** It is a parameter of `Keep-Alive` because each launcher removes that field, so no client can forge it. */
 export function senderLine({ address, id }: Sender): string {
   return `Keep-Alive: sender="${address} ${id}"\r\n`;
 }
 
-/** For a request that another launcher has forwarded. One of 0.12 only appends the address to X-Forwarded-For. */
+/** For a request that another launcher has forwarded. */
 export function forwardedSender({ fields }: Request): Sender {
   const [, address, id] =
     /^sender="(\S+) (\S+)"$/.exec(fieldValue(fields, 'keep-alive') ?? '') ?? [];
-  const appended = () => fieldValue(fields, 'x-forwarded-for')?.split(',').at(-1)?.trim();
-  return senderAt(address ?? appended() ?? 'unknown', id);
+  return senderAt(address ?? 'unknown', id);
 }
 
 export class SourceAddresses {

@@ -2,9 +2,9 @@
 // last part moves the pointer, and the rows that they replace are deleted later. Each written row gets its batch, by which the
 // standbys find it (rule 20).
 //
-// A part is a binary command, or a drafted transaction if it has a change of the roster or the cluster's format is 12.
+// A part is a binary command, or a drafted transaction if it has a change of the roster.
 
-import { ADD_SEQUENCE, PAGE_COMMAND_FORMAT } from '../../sqlite/import-export/page-command.ts';
+import { ADD_SEQUENCE } from '../../sqlite/import-export/page-command.ts';
 import {
   type Statements,
   type StoredPart,
@@ -146,7 +146,7 @@ export class PageWriter {
   }
 
   async #send(part: StoredPart, alongside?: RosterChange): Promise<void> {
-    if (alongside === undefined && this.#state.clusterFormat >= PAGE_COMMAND_FORMAT) {
+    if (alongside === undefined) {
       this.#sender ??= await this.#openSender();
       return this.#sender.send(part);
     }

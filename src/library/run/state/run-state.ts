@@ -50,10 +50,6 @@ export class RunState {
     return this.#read(db => db.prepare<Pointer>(READ_POINTER).get()!);
   }
 
-  get clusterFormat(): number {
-    return this.#node.clusterFormat;
-  }
-
   get roster(): Roster {
     const { json } = this.#read(db => db.prepare<{ json: string }>(READ_ROSTER).get()!);
     if (json !== this.#known.json) this.#known = { json, roster: JSON.parse(json) };

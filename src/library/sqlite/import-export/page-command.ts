@@ -1,4 +1,4 @@
-// The binary command with one part of a batch of `kontiki run`, from cluster format 13 on. It is a stored format:
+// The binary command with one part of a batch of `kontiki run`. It is a stored format:
 //
 //     command   epoch sequence batch flags [format pageSize pageCount untidy] row*
 //     row       flags |number| length (bytes | (count skipped bytes)* 0)
@@ -10,7 +10,6 @@ import { ByteReader, ByteWriter } from '../../../core/wire/bytes.ts';
 import { newestBytesOf, type Statements, type StoredPart, writePart } from './page-parts.ts';
 import { type Page, type PageRow, POINTER_TABLE } from './page-tables.ts';
 
-export const PAGE_COMMAND_FORMAT = 13;
 /** Must be committed before the first command. */
 export const ADD_SEQUENCE = `ALTER TABLE ${POINTER_TABLE} ADD COLUMN sequence DEFAULT 0`;
 

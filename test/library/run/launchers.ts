@@ -186,6 +186,15 @@ export class Member {
   }
 }
 
+export function dirOf({ folder }: Member): string {
+  return join(folder, 'app');
+}
+
+/** The manual's layout for a folder, with the node's data in `app.kontiki`. */
+export function withDir(member: Member): Start {
+  return { dir: dirOf(member), file: join(dirOf(member), 'data.db'), dataDir: null };
+}
+
 export function kontiki(args: readonly string[], more: Start['env'] = {}) {
   const env = { ...process.env, KONTIKI_SQL_TOKEN: TOKEN, ...more };
   return new Promise<{ code: number; out: string }>(resolve =>

@@ -40,3 +40,23 @@ export const RUN_CONTENTS = {
   'SELECT text FROM notes': [{ text: 'last' }],
   'PRAGMA integrity_check': [{ integrity_check: 'ok' }],
 };
+
+/** The application runs these in a cluster with a folder, after EARLY_WRITES and after LATE_WRITES. */
+export const FOLDER_WRITES = {
+  early: `fs.mkdirSync(at('uploads/empty'), { recursive: true });
+    fs.writeFileSync(at('uploads/large'), '0123456789'.repeat(60_000));
+    fs.writeFileSync(at('uploads/deleted'), 'deleted');
+    fs.writeFileSync(at('key'), 'secret', { mode: 0o600 });`,
+  late: `fs.renameSync(at('uploads'), at('média'));
+    fs.rmSync(at('média/deleted'));
+    fs.appendFileSync(at('média/large'), 'end');
+    fs.linkSync(at('média/large'), at('média/hard'));
+    fs.symlinkSync('large', at('média/soft'));
+    fs.chmodSync(at('média/large'), 0o640);
+    fs.utimesSync(at('média/large'), 1e9, 1e9);`,
+};
+
+/** Gives code for the route `eval` the function `at`, which returns a path in the application's folder. */
+export function inFolder(code: string): string {
+  return `const at = name => process.env.DATA + '/' + name; ${code}`;
+}

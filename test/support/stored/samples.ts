@@ -14,6 +14,7 @@ export const RELEASES: readonly string[] = RELEASED;
 /** Scheduled backups, library backups and checkpoints exist since 0.4. */
 export const RELEASES_WITH_BACKUPS = RELEASES.slice(RELEASED.indexOf('de3bbbd'));
 export const RELEASES_WITH_RUN = RELEASES.slice(RELEASED.indexOf('0fc000e'));
+export const RELEASES_WITH_FOLDER = RELEASES.slice(RELEASED.indexOf('68ec00e'));
 
 type SampleName =
   | 'server'
@@ -25,7 +26,8 @@ type SampleName =
   | 'lagging'
   | 'run-three'
   | 'run-one'
-  | 'run-backup';
+  | 'run-backup'
+  | `run-${'folder' | 'gained' | 'halfway'}${'' | '-backup'}`;
 
 interface Expected {
   readonly server: ServerData;

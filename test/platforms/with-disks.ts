@@ -10,7 +10,7 @@ import { liveOnCompose } from './with-disks/compose.ts';
 import { liveWithCorrections } from './with-disks/corrections.ts';
 import { buildPocketBase, buildSeats, buildShop } from './with-disks/projects.ts';
 import { liveUnderRun, liveUnderRunOnCompose } from './with-disks/run.ts';
-import { buildUploads, gainFolder } from './with-disks/run-upgrade.ts';
+import { buildUploads, upgradeUploads } from './with-disks/run-upgrade.ts';
 import { liveAsSeats } from './with-disks/seats.ts';
 import { liveAsShop } from './with-disks/shop.ts';
 
@@ -23,7 +23,7 @@ const PARTS = {
   corrections: { build: buildSeats, start: kubernetes(1), live: liveWithCorrections },
   run: { build: buildPocketBase, start: kubernetes(1), live: liveUnderRun },
   'run-compose': { build: buildPocketBase, start: Lab.compose, live: liveUnderRunOnCompose },
-  'run-upgrade': { build: buildUploads, start: kubernetes(1), live: gainFolder },
+  'run-upgrade': { build: buildUploads, start: kubernetes(1), live: upgradeUploads },
   compose: { build: buildShop, start: Lab.compose, live: liveOnCompose },
 };
 

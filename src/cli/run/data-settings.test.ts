@@ -22,8 +22,16 @@ test.each<[Partial<DataFlags>, string]>([
   [{ file: ['a', 'b'] }, 'Several files need --dir'],
   [{ file: ['a'], ignore: ['b'] }, '--ignore needs --dir'],
   [{ dir: 'a', fileOnly: true }, 'Remove --file-only'],
+  [{ dir: 'a', filesFrom: 'b' }, 'Remove --files-from'],
 ])('refuses %j', (flags, text) => {
   expect(() => settings(flags)).toThrow(text);
+});
+
+test('KONTIKI_FILES_FROM is refused with the step, unless it is empty', () => {
+  expect(() => settings({ dir: 'a' }, { KONTIKI_FILES_FROM: 'b' })).toThrow(
+    'go back to --file-only',
+  );
+  expect(settings({ dir: 'a' }, { KONTIKI_FILES_FROM: '' })).toMatchObject({ dir: 'a' });
 });
 
 test('a single file needs a confirmation with peers or backups', () => {

@@ -2,6 +2,7 @@
 
 import { plainValue, switchValue } from '../../core/base/variables.ts';
 import type { DataSettings } from '../../library/run/data.ts';
+import { MOVE_RECIPE } from '../../library/run/decisions/data-kind.ts';
 import type { Environment } from '../terminal/context.ts';
 import { usageError } from '../terminal/report.ts';
 
@@ -22,21 +23,23 @@ export function dataSettingsOf(flags: DataFlags, env: Environment): DataSettings
     given ?? (variable(name) ?? '').split(SEPARATOR).map(plainValue).filter(Boolean);
   const dir = flags.dir ?? variable('KONTIKI_DIR');
   const [files, ignored] = [list(flags.file, 'KONTIKI_FILE'), list(flags.ignore, 'KONTIKI_IGNORE')];
-  const filesFrom = flags.filesFrom ?? variable('KONTIKI_FILES_FROM');
+  if (flags.filesFrom !== undefined || variable('KONTIKI_FILES_FROM') !== undefined)
+    throw usageError(
+      `Remove --files-from and KONTIKI_FILES_FROM, because a running cluster can no longer gain a folder. If the cluster has its folder, keep --dir. Otherwise go back to --file-only and the earlier --file, and then move with a new cluster (${MOVE_RECIPE}).`,
+    );
   const isConfirmed =
     flags.fileOnly || switchValue('KONTIKI_FILE_ONLY', env['KONTIKI_FILE_ONLY']) === true;
   if (dir !== undefined && isConfirmed)
     throw usageError(
       '--dir replicates the whole folder. Remove --file-only and KONTIKI_FILE_ONLY.',
     );
-  if (dir !== undefined) return { dir, files, ignored, filesFrom };
+  if (dir !== undefined) return { dir, files, ignored };
   if (files.length === 0)
     throw usageError("Give --dir the folder with the application's data.", [
       'kontiki run --dir data --file data/app.db --ready /health -- npm start',
     ]);
   if (files.length > 1)
     throw usageError('Several files need --dir, with the folder that contains them.');
-  if (ignored.length > 0 || filesFrom !== undefined)
-    throw usageError(`${ignored.length > 0 ? '--ignore' : '--files-from'} needs --dir.`);
+  if (ignored.length > 0) throw usageError('--ignore needs --dir.');
   return { file: files[0]!, isConfirmed };
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { sqlite } from '../sqlite/native.ts';
 import { LocalApplication } from './application.ts';
-import { dataTaker } from './data.ts';
+import { type Data, dataTaker } from './data.ts';
 import { HAS_PROCESS_LIST, openedBy } from './process/process-list.ts';
 
 const NOTHING = { batch: 0, pageSize: 0, pageCount: 0, chunk: () => new Uint8Array() } as never;
@@ -16,7 +16,11 @@ async function started(script: string) {
   const folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-application-'));
   const log = (): void => {};
   const settings = { file: join(folder.path, 'data.db'), isConfirmed: true };
-  const data = dataTaker(settings, { dataDir: undefined, backupDirectory: undefined, log })();
+  const data = dataTaker(settings, {
+    dataDir: undefined,
+    backupDirectory: undefined,
+    log,
+  })() as Data;
   const file = data.local;
   const db = new (sqlite().DatabaseSync)(file.path);
   db.exec('PRAGMA synchronous = OFF; CREATE TABLE t (a)');

@@ -1,23 +1,20 @@
-// Chooses between a single file and a folder, checks those settings, and takes the path (rules 15 and 28).
+// Chooses between a single file and a folder, checks those settings, and takes the path (rules 15, 28 and 29).
 
 import { join, resolve } from 'node:path';
 import { invalid } from '../../core/base/check-options.ts';
 import type { Log } from '../../core/base/log.ts';
-import type { NodeId } from '../../core/raft/types.ts';
-import { hostOf } from '../../core/transport/address.ts';
-import type { DiskMembers } from '../entry/join/disk-members.ts';
 import { LocalFile } from './file/database-file.ts';
 import { ownFolderOf, targetOf } from './file/local-data.ts';
 import { OtherState } from './file/other-state.ts';
-import { takeEarlierFolder } from './folder/earlier-node.ts';
+import { type EarlierFolder, findEarlierFolder } from './folder/earlier-node.ts';
 import { FolderAttachment } from './folder/folder-attachment.ts';
-import { type FolderSettings, layoutOf } from './folder/layout.ts';
+import { type FolderSettings, type Layout, layoutOf } from './folder/layout.ts';
 import { LocalFolder } from './folder/local-folder.ts';
 import { FileAttachment } from './wal/file-attachment.ts';
 import type { Attachment } from './wal/follow-database.ts';
 
 export type DataSettings =
-  | (FolderSettings & { readonly filesFrom: string | undefined })
+  | FolderSettings
   /** @param isConfirmed The user has given --file-only. */
   | { readonly file: string; readonly isConfirmed: boolean };
 
@@ -41,21 +38,36 @@ export function dataDirOf(settings: DataSettings, given: string | undefined): st
   return targetOf(resolve(given ?? join(ownFolderOf(path), 'node')));
 }
 
-/** Checks the settings. The function that it returns throws PathInUse while another launcher has the path. */
-export function dataTaker(settings: DataSettings, context: DataContext): () => Data {
-  const { dataDir, backupDirectory, log } = context;
-  if ('file' in settings)
-    return () => {
-      const local = new LocalFile(settings.file, log);
-      const others = new OtherState(local.path, [local.folder, dataDirOf(settings, dataDir)], log);
-      return { local, attachment: () => new FileAttachment(local, others) };
-    };
-  const layout = layoutOf(settings, { "the node's data": dataDir, 'the backups': backupDirectory });
-  return () => {
-    takeEarlierFolder(layout, dataDir, log);
-    const local = new LocalFolder(layout, log);
-    return { local, attachment: () => new FolderAttachment(local, log) };
-  };
+/**
+ * Checks the settings. The function that it returns throws PathInUse while another launcher has the path. If that function
+ * returns an EarlierFolder, call it again after the rename.
+ */
+export function dataTaker(
+  settings: DataSettings,
+  context: DataContext,
+): () => Data | EarlierFolder {
+  const { backupDirectory, log } = context;
+  const dataDir = dataDirOf(settings, context.dataDir);
+  if ('file' in settings) {
+    const path = targetOf(resolve(settings.file));
+    const paths = { path, hasDir: false, databases: [], dataDir };
+    return () => findEarlierFolder(paths) ?? takeFile(path, dataDir, log);
+  }
+  const apart = { "the node's data": context.dataDir, 'the backups': backupDirectory };
+  const layout = layoutOf(settings, apart);
+  const paths = { path: layout.path, hasDir: true, databases: layout.databases, dataDir };
+  return () => findEarlierFolder(paths) ?? takeFolder(layout, log);
+}
+
+function takeFile(path: string, dataDir: string, log: Log): Data {
+  const local = new LocalFile(path, log);
+  const others = new OtherState(local.path, [local.folder, dataDir], log);
+  return { local, attachment: () => new FileAttachment(local, others) };
+}
+
+function takeFolder(layout: Layout, log: Log): Data {
+  const local = new LocalFolder(layout, log);
+  return { local, attachment: () => new FolderAttachment(local, log) };
 }
 
 /** @param outlivesMachine The node has peers or backups. */
@@ -63,22 +75,5 @@ export function checkConfirmed(settings: DataSettings, outlivesMachine: boolean)
   if ('dir' in settings || settings.isConfirmed || !outlivesMachine) return;
   throw invalid(
     `--file alone replicates only ${settings.file}, so a failover or a restore would lose the application's uploads, keys and other databases. Give --dir the folder with all its data. If it keeps nothing else, add --file-only or set KONTIKI_FILE_ONLY=true (docs/guide/existing-app.md).`,
-  );
-}
-
-/** The member of --files-from, by its peer address, its name or its host. */
-export function filesFromOf(
-  settings: DataSettings,
-  { self, declared }: DiskMembers,
-): { readonly id: NodeId; readonly name: string } | undefined {
-  const given = 'dir' in settings ? settings.filesFrom?.toLowerCase() : undefined;
-  if (given === undefined) return undefined;
-  const members = declared ?? [self];
-  const matching = members.filter(({ name, address }) =>
-    [name, address, hostOf(address)].some(one => one.toLowerCase() === given),
-  );
-  if (matching.length === 1) return matching[0];
-  throw invalid(
-    `--files-from must name one member, but is ${given}. The members are ${members.map(({ name }) => name).join(', ')}.`,
   );
 }

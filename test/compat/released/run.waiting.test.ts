@@ -1,49 +1,48 @@
-// Three launchers of the last release are updated to today's build under writes, and then gain a folder.
+// Three launchers of the last release are updated to today's build under writes. Those of the release before it are not.
 
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, test } from 'vitest';
 import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
-import { Launchers, type Member, type Start } from '../../library/run/launchers.ts';
-import { sampledInCi } from '../../support/proof.ts';
+import { Launchers, type Member, type Start, withDir } from '../../library/run/launchers.ts';
 import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 
-/** With it, the launchers begin to encrypt their requests once the upgrade is finished. */
-const SECRET = 'a-secret-for-the-tests';
+/** With it, the launchers encrypt the requests that they forward. */
+const ENV = { KONTIKI_SECRET: 'a-secret-for-the-tests' };
+const WAIT = { timeout: 60_000 };
 
-/** The two layouts of the manual of 0.12. One of the runs has a rollback on the way. */
-const LAYOUTS = [
-  { layout: 'in a directory of its own', isBeside: false },
-  { layout: 'beside the file', isBeside: true },
+/** Each client counts in one counter. `slow` answers after a pause, and `uploads` has a file for each row. */
+const RUNS = [
+  { flag: '--file-only', counters: ['slow', 'slow', 'slow'], rollsBack: false },
+  { flag: '--dir', counters: ['slow', 'slow', 'uploads'], rollsBack: true },
 ];
 
-test.runIf(hasHistory()).each(sampledInCi(LAYOUTS, ({ isBeside }) => !isBeside))(
-  'kontiki run loses no write, with the node $layout',
-  { timeout: 300_000 },
-  async ({ isBeside }) => {
-    const flags = ['--release', 'v1'];
-    const older = { flags, cli: await buildReleased(LAST_RELEASE, 'cli/main') };
-    await using cluster = await Launchers.create(3, () => ({
-      env: { KONTIKI_SECRET: SECRET },
-      ...(isBeside && { dataDir: null }),
+describe.runIf(hasHistory()).concurrent('kontiki run', { timeout: 300_000 }, () => {
+  test.for(RUNS)('with $flag loses no write in a rolling upgrade', async (run, { expect }) => {
+    const older = { cli: await buildReleased(LAST_RELEASE, 'cli/main') };
+    await using cluster = await Launchers.create(3, member => ({
+      ...(run.flag === '--dir' && withDir(member)),
+      dataDir: null,
+      env: ENV,
     }));
     await cluster.startAll(older);
     const inService = new Set(cluster.members);
     const failures: unknown[] = [];
-    const values: number[] = [];
+    const values = new Map(run.counters.map(name => [name, [] as number[]]));
     const writing = new AbortController();
-    onTestFinished(() => writing.abort());
-    const clients = [0, 1, 2].map(async client => {
+    using _ = { [Symbol.dispose]: () => writing.abort() };
+    const clients = run.counters.map(async (name, client) => {
       while (!writing.signal.aborted) {
         const member = [...inService][client % inService.size]!;
-        await member.call('slow', '20').then(
-          value => values.push(value),
+        await (name === 'slow' ? member.call('slow', '20') : member.call('add', name)).then(
+          value => values.get(name)!.push(value),
           error => failures.push(`${error}\n${cluster.logs}`),
         );
+        if (name !== 'slow') await pause(50);
       }
     });
-    const deploy = async (member: Member, start: Start) => {
+    const deploy = async (member: Member, start: Start = {}): Promise<void> => {
       // As a load balancer does.
       inService.delete(member);
       await pause(300);
@@ -52,36 +51,44 @@ test.runIf(hasHistory()).each(sampledInCi(LAYOUTS, ({ isBeside }) => !isBeside))
       inService.add(member);
     };
     const first = await cluster.active();
-    if (!isBeside) {
-      await deploy(first, { flags });
+    if (run.rollsBack) {
+      await deploy(first);
       await deploy(first, older);
     }
-    for (const member of cluster.members) await deploy(member, { flags });
-    const dataDir = isBeside ? `${first.file}.kontiki/node` : first.dataDir;
+    for (const member of cluster.members) await deploy(member);
+    const own = run.flag === '--dir' ? 'app.kontiki' : 'data.db.kontiki';
     await expect
-      .poll(() => readFileSync(join(dataDir, 'identity'), 'utf8'), { timeout: 60_000 })
+      .poll(() => readFileSync(join(first.folder, own, 'node/identity'), 'utf8'), WAIT)
       .toContain(`format ${WIRE_VERSION}\n`);
-    const upgradedAt = values.length;
-    await expect.poll(() => values.length + failures.length).toBeGreaterThan(upgradedAt + 30);
-    const source = await cluster.active();
-    for (const member of [...cluster.others(source), source]) {
-      const dir = join(member.folder, 'app');
-      mkdirSync(dir);
-      writeFileSync(join(dir, 'count'), member === source ? '7' : '1');
-      const gain = [...flags, '--files-from', source.name];
-      await deploy(member, { dir, file: join(dir, 'data.db'), flags: gain });
-    }
-    await source.logs('serves on this node');
-    inService.delete(source);
-    await pause(300);
-    await source.stop();
-    const [other] = cluster.others(source);
-    expect(await other.call('add', 'renamed')).toBe(8);
+    const slow = values.get('slow')!;
+    const upgradedAt = slow.length;
+    await expect.poll(() => slow.length + failures.length, WAIT).toBeGreaterThan(upgradedAt + 30);
     writing.abort();
     await Promise.all(clients);
     expect(failures).toEqual([]);
-    expect(values.length).toBeGreaterThan(50);
-    expect(values.toSorted((a, b) => a - b)).toEqual(values.map((_, i) => i + 1));
-    expect(await other.call('get', 'slow')).toBe(values.length);
-  },
-);
+    expect(slow.length).toBeGreaterThan(50);
+
+    const last = await cluster.active();
+    await last.stop('SIGKILL');
+    const successor = await cluster.active();
+    for (const [name, seen] of values) {
+      expect(seen.toSorted((a, b) => a - b)).toEqual(seen.map((_, i) => i + 1));
+      expect([seen.length > 0, await successor.call('get', name)]).toEqual([true, seen.length]);
+    }
+  });
+
+  test('waits beside a cluster of 0.12, unready, and names the step', async ({ expect }) => {
+    const older = { cli: await buildReleased('0fc000e', 'cli/main') };
+    await using cluster = await Launchers.create(3, () => ({ env: ENV }));
+    await cluster.startAll(older);
+    const active = await cluster.active();
+    const [added] = cluster.others(active);
+    await added.stop();
+    await added.start().logs(/0\.12 or older.*Upgrade all nodes to 0\.13 first/);
+    expect(await active.call('add', 'a')).toBe(1);
+    await pause(3000);
+    expect([await added.probe('ready'), await added.probe('live')]).toEqual([503, 200]);
+    await added.stop();
+    expect(await (await added.start(older).ready()).call('get', 'a')).toBe(1);
+  });
+});

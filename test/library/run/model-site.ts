@@ -45,8 +45,8 @@ export class Disk {
   isBlocked = false;
   record: { cluster: number; leftAt: Position | null } = { cluster: 0, leftAt: null };
   reached = 0;
-  /** Once it is set, the launchers of this machine have --dir and --files-from. */
-  filesFrom: number | undefined;
+  /** The flag of its next launcher. */
+  hasDir = false;
   /** The time that the next update of the copy takes. */
   followMs = 0;
   readonly moved = new Map<string, Image>();
@@ -75,8 +75,7 @@ async function* partsOf(from: Image, to: Image, disk: Disk): AsyncGenerator<Part
     return from[i] === value ? [] : [[i + 1, bytes]];
   });
   while (pages.length > PART_PAGES) yield { pages: pages.splice(0, PART_PAGES) };
-  if (disk.filesFrom === undefined)
-    return yield { pages, size: { pageSize: PAGE_SIZE, pageCount: to.length } };
+  if (!disk.hasDir) return yield { pages, size: { pageSize: PAGE_SIZE, pageCount: to.length } };
   const sizes = { size: to.length * PAGE_SIZE, block: PAGE_SIZE, mtimeMs: 0 };
   const entry = encodeEntry({ kind: 'file', paths: ['db'], mode: 0, uid: 0, gid: 0, ...sizes });
   pages.push([entryNumberOf(0), entry]);
@@ -100,7 +99,7 @@ export class ModelSite implements Site, DatabaseFile {
   readonly #release: string;
 
   constructor(disk: Disk, world: World, node: number, release: string) {
-    this.isFolder = disk.filesFrom !== undefined;
+    this.isFolder = disk.hasDir;
     this.#disk = disk;
     this.#world = world;
     this.#node = node;
@@ -160,13 +159,6 @@ export class ModelSite implements Site, DatabaseFile {
   read(source: string, stored: StoredPages): AsyncIterable<Part> {
     const image = source === this.path ? this.disk.file!.image : this.disk.moved.get(source)!;
     return partsOf(imageOf(stored), image, this.disk);
-  }
-
-  readBeside(stored: StoredPages): AsyncIterable<Part> {
-    const { disk } = this;
-    if (disk.filesFrom !== this.#node || disk.file === null)
-      this.#world.violations.push('the cluster gains other files than those that were named');
-    return partsOf(imageOf(stored), imageOf(stored), disk);
   }
 
   async keep(stored: StoredPages): Promise<string> {

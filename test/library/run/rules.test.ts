@@ -90,6 +90,25 @@ describe('the pages', () => {
   });
 });
 
+test('rule 29: in a new cluster, the launcher with the other flag than the first data is refused, and never ready', async () => {
+  await using world = new VirtualLaunchers(1);
+  const [first, , last] = world.machines as [Machine, Machine, Machine];
+  first.disk.putUsersFile([1], world);
+  last.disk.hasDir = true;
+  await world.startAll();
+  const launcher = launcherOf(last);
+  const readiness = new Set<boolean>();
+  launcher.onTick = () => void readiness.add(launcher.isReady);
+  await expect(world.run(launcher.failed)).rejects.toThrow('Start this node with --file-only');
+  expect(await world.serving()).toBe(first);
+  await world.clock.advance(1000);
+  expect([...readiness]).toEqual([false]);
+  expect(launcherOf(first).status).toMatchObject({
+    runsOn: [1, 2],
+    runsOnStep: expect.stringContaining('with --file-only'),
+  });
+});
+
 describe('an epoch', () => {
   test('a write without a request is replicated', async () => {
     await using world = await serving();

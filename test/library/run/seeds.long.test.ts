@@ -1,9 +1,10 @@
 // Launchers under seeded faults in virtual time. Clients see one counter, the cluster only ever has a file that a ready
 // application has had, no file of the user is deleted, and the application serves again once the faults have ended. With
-// even seeds, the cluster gains a folder meanwhile.
+// even seeds, the cluster has a folder. A launcher with the other flag is refused before it is ready, and changes nothing.
 
 import { describe, expect, test } from 'vitest';
 import { pause, waitAtMost } from '../../../src/core/base/clock.ts';
+import { homeOf, type NearbyFolder } from '../../../src/library/run/decisions/data-kind.ts';
 import { RunState } from '../../../src/library/run/state/run-state.ts';
 import { FORMATS } from '../../../src/library/sqlite/import-export/page-tables.ts';
 import { checkLinearizable, counterModel } from '../../../src/verify/check/index.ts';
@@ -16,9 +17,46 @@ const [FIRST, LAST = FIRST] = seedRange({ ci: '1-4', proof: '1-150' }).split('-'
 const SEEDS = Array.from({ length: LAST! - FIRST! + 1 }, (_, i) => FIRST! + i);
 const FAULTS = 8;
 
+/** Rule 29. Afterwards the machine runs with its own flag again. */
+async function startWithOtherFlag(world: VirtualLaunchers, machine: Machine): Promise<void> {
+  const { disk } = machine;
+  const { dice, violations } = world;
+  await (dice.chance(0.5) ? world.stop(machine) : world.kill(machine));
+  const hasDir = !disk.hasDir;
+  const earlier: NearbyFolder = {
+    path: 'earlier',
+    place: dice.pick(['beside', hasDir ? 'inside' : 'around'] as const),
+    isFolder: disk.hasDir,
+    cluster: disk.record.cluster,
+    hasNode: true,
+    isNamed: dice.chance(0.5),
+    hasFile: hasDir,
+  };
+  if (homeOf({ hasDir, hasOwn: false, keepsNode: true, nearby: [earlier] }).kind === 'own')
+    violations.push('a node starts empty beside its own data');
+  const contents = (): string => JSON.stringify([disk.file, disk.record, [...disk.moved]]);
+  const before = contents();
+  disk.hasDir = hasDir;
+  await world.start(machine);
+  const { launcher } = machine.process!;
+  let refusal: string | undefined;
+  launcher.failed.catch(error => (refusal = error.message));
+  await world.until(() => refusal !== undefined || launcher.isReady);
+  expect([refusal, launcher.isReady]).toEqual([
+    expect.stringContaining('Start this node with'),
+    false,
+  ]);
+  await world.stop(machine);
+  if (contents() !== before) violations.push('a launcher that was refused has changed the data');
+  disk.hasDir = !hasDir;
+  await world.start(machine);
+}
+
 async function simulate(seed: number): Promise<string[]> {
   await using world = new VirtualLaunchers(seed);
   const { dice, clock, machines } = world;
+  const hasDir = seed % 2 === 0;
+  for (const { disk } of machines) disk.hasDir = hasDir;
   const usersFiles: [Machine, Image][] = [];
   const putFile = (machine: Machine, image: Image) =>
     machine.disk.putUsersFile(image, world) && usersFiles.push([machine, image]);
@@ -70,20 +108,10 @@ async function simulate(seed: number): Promise<string[]> {
     machine => Object.assign(application(machine) ?? {}, { isOverwritten: true }),
     machine => world.deploy(machine, dice.pick(['v1', 'v2', 'v3', 'broken'])),
   ];
-  const withoutDir = seed % 2 === 0 ? [...machines] : [];
-  const source = machines[seed % 3]!;
-  const giveDir = async (machine: Machine) => {
-    await world.stop(machine);
-    // The folder has another path than the file had.
-    if (machine.disk.file !== null) machine.disk.moved.set('earlier path', machine.disk.file.image);
-    Object.assign(machine.disk, { filesFrom: source.id, file: null, isBlocked: false });
-    putFile(machine, [600_000, machine.id]);
-    await world.start(machine);
-  };
   for (let i = 0; i < FAULTS; i++) {
     await wait(2000);
     const hasServed = world.history.some(({ outcome }) => outcome === 'ok');
-    if (withoutDir.length > 0 && hasServed && dice.chance(0.5)) await giveDir(withoutDir.pop()!);
+    if (hasServed && dice.chance(0.3)) await startWithOtherFlag(world, dice.pick(machines));
     // The fault may hit a move of the application, which then fails.
     if (dice.chance(0.4)) {
       dice
@@ -95,9 +123,6 @@ async function simulate(seed: number): Promise<string[]> {
     await dice.pick(faults)((dice.chance(0.7) && world.active) || dice.pick(machines));
   }
 
-  for (const machine of withoutDir) await giveDir(machine);
-  // As the status asks, if the named node was left out of a deploy.
-  if (seed % 2 === 0) await world.deploy(source, 'v5');
   for (const machine of machines)
     if (machine.release === 'broken') await world.deploy(machine, 'v4');
   // A new release that the faults have ended twice waits for its operator, as one that crashes by itself does.
@@ -123,8 +148,9 @@ async function simulate(seed: number): Promise<string[]> {
   const verdict = checkLinearizable(world.history, counterModel()).verdict;
   if (verdict !== 'legal') violations.push(`the history is ${verdict}`);
   if (world.rowsAt(last) !== world.storedAt(last).length) violations.push('rows are left over');
-  if (seed % 2 === 0 && new RunState(world.cluster.node(last.id)).pointer.format !== FORMATS.folder)
-    violations.push('the cluster has not gained its folder');
+  const { format } = new RunState(world.cluster.node(last.id)).pointer;
+  if (format !== FORMATS[hasDir ? 'folder' : 'file'])
+    violations.push('the kind of data has changed');
   for (const [{ disk }, image] of usersFiles) {
     const kept = [...disk.moved].filter(([name]) => name !== 'ready').map(([, one]) => one);
     if (!kept.includes(image)) violations.push(`a file of the user is lost: ${image}`);

@@ -112,8 +112,7 @@ export class VirtualLaunchers implements World {
       startMs: this.startMs,
       stopMs: STOP_MS,
       newKey,
-      ignored: disk.filesFrom === undefined ? undefined : [],
-      filesFrom: disk.filesFrom === undefined ? undefined : { id: disk.filesFrom, name: 'named' },
+      ignored: disk.hasDir ? [] : undefined,
     };
     const probe = async ({ port }: { port: number }) => {
       await pause(this.clock, 2);

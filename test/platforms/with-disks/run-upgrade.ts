@@ -1,13 +1,12 @@
-// `kontiki run` and the chart of the last release are upgraded and gain a folder, by the manual and under writes.
+// `kontiki run` and the chart of the last release are upgraded, by the manual and under writes.
 
-import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { samplesOf } from '../../compat/docs/pages.ts';
 import { buildReleased, LAST_RELEASE } from '../../support/released.ts';
 import { writeFiles } from '../applications/product.ts';
 import { writeReleasedChart } from '../deploy/charts.ts';
-import { eventually, step } from '../deployment/steps.ts';
+import { step } from '../deployment/steps.ts';
 import { buildImage, type Lab } from '../lab/lab.ts';
 import { startBucket } from './bucket.ts';
 import { install } from './projects.ts';
@@ -35,18 +34,14 @@ const SERVER = `
     response.end();
   }).listen(PORT);`;
 
-const withFile = (flags: string) => `ENV DATA_DIR=/data
-CMD ["kontiki", "run", "--file", "/data/data.db", ${flags}"--ready", "/health", "--", "node", "server.js"]
-`;
 const RELEASED = `RUN chmod +x released/main.mjs && ln -sf /app/released/main.mjs node_modules/.bin/kontiki
-${withFile('')}`;
+`;
 
-/** shop:1 has the last release, shop:2 has --file-only, shop:3 gains the folder, and shop:4 is the manual's usual image. */
+/** Both are the manual's usual image. shop:1 has the last release. */
 export async function buildUploads(project: string, images: string): Promise<void> {
-  const blocks = (language: string, page = 'operate/deploy-with-disks') =>
-    samplesOf(`docs/${page}.md`, language).map(({ text }) => text);
+  const blocks = (language: string) =>
+    samplesOf('docs/operate/deploy-with-disks.md', language).map(({ text }) => text);
   const usual = blocks('dockerfile')[0]!;
-  const gain = blocks('dockerfile', 'operate/upgrade')[0]!;
   writeFiles(project, {
     'package.json': '{ "type": "module" }',
     'server.js': SERVER,
@@ -61,18 +56,15 @@ export async function buildUploads(project: string, images: string): Promise<voi
     ...{ bundle: true, format: 'esm', platform: 'node', external: ['@aws-sdk/*', 'lmdb'] },
     banner: { js: "const require = process.getBuiltinModule('module').createRequire('/app/');" },
   });
-  for (const [at, end] of [RELEASED, withFile('"--file-only", '), gain, ''].entries()) {
+  for (const [at, end] of [RELEASED, ''].entries()) {
     writeFiles(project, { Dockerfile: usual + end });
     buildImage(project, `shop:${at + 1}`, images);
   }
 }
 
-export async function gainFolder(lab: Lab, project: string) {
+export async function upgradeUploads(lab: Lab, project: string) {
   using _bucket = startBucket(lab, project);
   using shop = new Release(lab, project, 'shop');
-  const shell = (pod: string, script: string) =>
-    shop.kubectl('exec', pod, '--', 'sh', '-ec', script);
-  const others = ['shop-1', 'shop-2'];
   await step('an install of the last release', async () => {
     const chart = 'node_modules/kontiki/deploy/helm/kontiki-app';
     await shop.manual('--from-env-file=bucket.env');
@@ -81,27 +73,7 @@ export async function gainFolder(lab: Lab, project: string) {
     await shop.rolledOut();
     await shop.serve();
   });
-  await shop.changeUnnoticed('the new release, and the uploads on the first pod', 3, async () => {
-    await shop.upgrade({ image: 'shop:2', spread: { nodes: 'ScheduleAnyway' } });
-    await shop.manual('transfer-leader shop-0');
-    for (const pod of others) await shell(pod, 'mkdir -p /data/uploads');
-    await shop.manual('--skip-old-files');
-    for (const pod of others) await shell(pod, 'touch /data/uploads/stale');
-  });
-  await shop.change('the folder is gained', 3, async () => {
-    await shop.upgrade({ image: 'shop:3' });
-    const remove = 'cd /data/app.kontiki; ls found-*/uploads/stale; rm -r found-*';
-    for (const pod of others)
-      await eventually('the stale file is set aside', () => shell(pod, remove).catch(() => null));
-  });
-  // No node stands in for the first pod, and its restart can take longer than the callers' ten seconds.
+  await shop.changeUnnoticed('the new release', 3, () => shop.upgrade({ image: 'shop:2' }));
   const { acknowledged, failures } = shop.bookings;
-  assert.deepEqual(
-    failures.filter(line => !/TimeoutError|503 .* has not seen the request/.test(line)),
-    [],
-  );
-  await shop.changeUnnoticed('a release without --files-from', 3, () =>
-    shop.upgrade({ image: 'shop:4' }),
-  );
   return { acknowledged: acknowledged.length, failed: failures.length };
 }

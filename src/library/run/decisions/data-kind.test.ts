@@ -1,19 +1,10 @@
 import { expect, test } from 'vitest';
-import { type Fit, fitOf, type KindFacts } from './data-kind.ts';
+import { refusalOf } from './data-kind.ts';
 
-const GAINING: KindFacts = {
-  ...{ self: 1, stored: 'file' },
-  ...{ hasDir: true, hasFile: true, filesFrom: 1 },
-};
-
-test.each<[Partial<KindFacts>, Fit]>([
-  [{}, 'gives'],
-  [{ filesFrom: 2 }, 'awaitsFiles'],
-  [{ filesFrom: undefined }, 'needsFilesFrom'],
-  [{ hasFile: false }, 'needsFile'],
-  [{ stored: 'none', hasFile: false, filesFrom: undefined }, 'fits'],
-  [{ stored: 'folder', filesFrom: 2 }, 'fits'],
-  [{ stored: 'folder', hasDir: false }, 'needsDir'],
-])('rule 29: a launcher with %j: %s', (facts, fit) => {
-  expect(fitOf({ ...GAINING, ...facts })).toBe(fit);
+// folder/earlier-node.test.ts tests homeOf() with real folders.
+test("rule 29: the cluster's data decides which flag opens it", () => {
+  expect(refusalOf('file', true)).toContain('Start this node with --file-only');
+  expect(refusalOf('folder', false)).toContain('Start this node with --dir');
+  expect([refusalOf('file', false), refusalOf('folder', true)]).toEqual([null, null]);
+  expect([refusalOf('none', false), refusalOf('none', true)]).toEqual([null, null]);
 });

@@ -1,43 +1,94 @@
-// Rule 29: decides whether a launcher can run the application on the cluster's data, which is a single file or a folder. A
-// cluster gains a folder once, from the node that the operator has named, and never goes back to a file.
+// Rule 29: a cluster replicates either a single file or a folder. Its pointer says which, and a launcher with the other flag is
+// refused. The node's data lies beside the path that the flag names, so a launcher first decides where that data is.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+export type DataKind = 'none' | 'file' | 'folder';
 
-export interface KindFacts {
-  readonly self: NodeId;
-  readonly stored: 'none' | 'file' | 'folder';
-  /** Whether the launcher has --dir, and whether it has --file. */
-  readonly hasDir: boolean;
+/** The folder `*.kontiki` of a launcher with another path. */
+export interface NearbyFolder {
+  readonly path: string;
+  /** `inside` is within this launcher's --dir. `around` belongs to a --dir that contains this launcher's --file. */
+  readonly place: 'inside' | 'beside' | 'around';
+  /** These two are from its record. */
+  readonly isFolder: boolean;
+  readonly cluster: number;
+  readonly hasNode: boolean;
+  /** With --dir: it is named after one of this launcher's databases. */
+  readonly isNamed: boolean;
+  /** The single file after which it is named is there, or its ready copy. */
   readonly hasFile: boolean;
-  /** The node of --files-from, or a sole member. */
-  readonly filesFrom: NodeId | undefined;
 }
 
-/** A launcher that `gives` adds its folder to the cluster's file when it wins. Those that await or need something don't campaign. */
-export type Fit = 'fits' | 'gives' | 'awaitsFiles' | 'needsDir' | 'needsFile' | 'needsFilesFrom';
-
-export function fitOf(facts: KindFacts): Fit {
-  const { self, stored, hasDir, filesFrom } = facts;
-  if (!hasDir) return stored === 'folder' ? 'needsDir' : 'fits';
-  if (stored === 'file' && !facts.hasFile) return 'needsFile';
-  if (stored === 'file' && filesFrom === undefined) return 'needsFilesFrom';
-  if (stored !== 'file') return 'fits';
-  return filesFrom === self ? 'gives' : 'awaitsFiles';
+export interface HomeFacts {
+  readonly hasDir: boolean;
+  /** Whether this launcher's own folder exists. */
+  readonly hasOwn: boolean;
+  /** Whether the node's data belongs in that folder, as it does without --data-dir. */
+  readonly keepsNode: boolean;
+  readonly nearby: readonly NearbyFolder[];
 }
 
-/** The reason why the launcher can't run the application, with the step that ends it. Null if it can. */
-export function misfitText(fit: Fit, filesFrom: string): string | null {
-  switch (fit) {
-    case 'fits':
-    case 'gives':
-      return null;
-    case 'awaitsFiles':
-      return `the cluster has only the database so far. It gains the folder once ${filesFrom} runs with --dir, --files-from and the current release.`;
-    case 'needsDir':
-      return 'the cluster replicates a folder, so --file alone would lose the other files. Start this node with --dir.';
-    case 'needsFile':
-      return 'the cluster has only a database so far. Give its path in the folder as the first --file.';
-    case 'needsFilesFrom':
-      return 'the cluster has only the database so far, and the nodes may have different files beside it. Give each node --files-from with the peer address of the node whose files count, usually the active one (docs/operate/upgrade.md).';
-  }
+/**
+ * `own`: the launcher uses its own folder, and creates it if necessary. `earlier`: the node opens in that folder, which becomes
+ * the launcher's own if the pointer allows this flag. The others are refusals.
+ */
+export type Home =
+  | { readonly kind: 'own' }
+  | {
+      readonly kind: 'earlier' | 'wouldReplicate' | 'wouldStartEmpty' | 'needsDir';
+      readonly folder: string;
+    };
+
+export const MOVE_RECIPE = 'docs/reference/run.md#from-one-file-to-a-folder';
+
+/** The reason why a launcher can't run the application on the cluster's data, with the step. Null if it can. */
+export function refusalOf(stored: DataKind, hasDir: boolean): string | null {
+  if (stored === 'folder' && !hasDir)
+    return 'the cluster replicates a folder, so --file alone would lose the other files. Start this node with --dir.';
+  if (stored === 'file' && hasDir)
+    return `the cluster replicates one file, so --dir can't open it. Start this node with --file-only and its earlier --file. The move to a folder needs a new cluster (${MOVE_RECIPE}).`;
+  return null;
+}
+
+/** A node that starts empty beside its own data could bootstrap a cluster with an empty database. */
+export function homeOf(facts: HomeFacts): Home {
+  return facts.hasDir ? homeWithDir(facts) : homeWithFile(facts);
+}
+
+export function hasHadFolder({ isFolder, cluster }: NearbyFolder): boolean {
+  return isFolder && cluster !== 0;
+}
+
+/** A member that was down while its cluster gained a folder under 0.13 still has the launcher's folder of its file. */
+function homeWithDir({ hasOwn, keepsNode, nearby }: HomeFacts): Home {
+  const ofFiles = nearby.filter(one => !one.isFolder);
+  const inside = ofFiles.filter(one => one.place === 'inside');
+  const beside = ofFiles.filter(one => one.place === 'beside' && one.hasNode && keepsNode);
+  const named = [...inside, ...beside].filter(one => one.isNamed);
+  if (!hasOwn && named.length === 1 && inside.every(one => one === named[0]))
+    return { kind: 'earlier', folder: named[0]!.path };
+  if (inside.length > 0) return { kind: 'wouldReplicate', folder: inside[0]!.path };
+  if (!hasOwn && beside.length > 0) return { kind: 'wouldStartEmpty', folder: beside[0]!.path };
+  return { kind: 'own' };
+}
+
+/**
+ * 0.13 has renamed the launcher's folder after --dir before it asked the cluster, and has left the record of a single file in it.
+ * A node that has joined with an empty disk and --dir has a record without a cluster, because it was refused.
+ */
+function homeWithFile({ hasOwn, keepsNode, nearby }: HomeFacts): Home {
+  if (hasOwn) return { kind: 'own' };
+  const mayHaveNode = (one: NearbyFolder): boolean => one.hasNode && keepsNode;
+  const around = nearby.find(
+    one => one.place === 'around' && (one.cluster !== 0 || mayHaveNode(one)),
+  );
+  if (around !== undefined)
+    return { kind: hasHadFolder(around) ? 'needsDir' : 'earlier', folder: around.path };
+  const beside = nearby.filter(one => one.place === 'beside' && mayHaveNode(one));
+  const renamed = beside.filter(one => !one.isFolder && one.cluster !== 0 && !one.hasFile);
+  const refused = beside.filter(one => one.isFolder && one.cluster === 0);
+  const [first, second] = renamed.length > 0 ? renamed : refused;
+  if (first !== undefined)
+    return { kind: second === undefined ? 'earlier' : 'wouldStartEmpty', folder: first.path };
+  const ofFolder = nearby.find(one => keepsNode && hasHadFolder(one));
+  return ofFolder === undefined ? { kind: 'own' } : { kind: 'needsDir', folder: ofFolder.path };
 }

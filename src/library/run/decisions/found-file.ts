@@ -18,8 +18,6 @@ export interface Found {
   readonly leftAt: Position | null;
   /** The last batch that is known to have come from the launcher's own file, or to be in it. */
   readonly reached?: number;
-  /** Whether a folder has a file at the path of the first --file. */
-  readonly hasDatabase?: boolean;
 }
 
 export interface FileFacts {
@@ -54,6 +52,6 @@ export function fileAction({ found, position, isAlone }: FileFacts): FileAction 
 }
 
 /** Rule 16: the user has had the latest data of a cluster of one, and may have changed it. */
-export function mayAdopt({ found: { leftAt }, position, isAlone }: FileFacts): boolean {
+function mayAdopt({ found: { leftAt }, position, isAlone }: FileFacts): boolean {
   return isAlone && leftAt?.cluster === position.cluster && leftAt.batch >= position.batch;
 }

@@ -130,13 +130,8 @@ export class PathRecord {
   }
 }
 
-/** Whether a launcher with --file alone has used this folder. */
-export function isFolderOfFile(folder: string): boolean {
-  return fs.existsSync(join(folder, 'lock')) && !recordedIn(folder).isFolder;
-}
-
 /** Without a record that it can read, the launcher takes any file for the user's. */
-function recordedIn(folder: string): Recorded {
+export function recordedIn(folder: string): Recorded {
   try {
     const { format, ...recorded } = JSON.parse(fs.readFileSync(join(folder, RECORD), 'utf8'));
     if (format === FORMAT) return recorded;

@@ -1,70 +1,156 @@
-// Rule 29: the node's data lies beside the path that the launcher replicates. When that path changes from a file to a folder,
-// the data must move with it. Otherwise the node would start empty, or its own data would be replicated.
+// Rule 29: finds the launcher's folder that this node has had with the other of --dir and --file-only, and renames it once the
+// cluster has accepted the present flag.
 
 import * as fs from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
 import { renameDurably } from '../../../core/base/durable-files.ts';
-import type { Log } from '../../../core/base/log.ts';
 import { systemHost } from '../../../core/base/system-host.ts';
 import { isInside } from '../../../core/base/system-path.ts';
+import { unreachable } from '../../../core/raft/assert.ts';
 import { locate, parentOf } from '../../sqlite/import-export/folder-entries.ts';
 import { walk } from '../copy/disk.ts';
+import { hasHadFolder, homeOf, type NearbyFolder } from '../decisions/data-kind.ts';
 import { ownFolderOf } from '../file/local-data.ts';
-import { isFolderOfFile, PathRecord } from '../file/path-record.ts';
+import { PathRecord, recordedIn } from '../file/path-record.ts';
 import { statOf } from '../file/sqlite-files.ts';
-import type { Layout } from './layout.ts';
 
 const END = '.kontiki';
+const ONE_FILE_STEP = 'start it with --file-only as before. If its cluster has a folder, ';
 
-/** Throws PathInUse while the earlier launcher runs. @param dataDir The node's data, if the user has set it. */
-export function takeEarlierFolder(layout: Layout, dataDir: string | undefined, log: Log): void {
-  const own = ownFolderOf(layout.path);
-  const named = layout.databases.flatMap(file => [file, join(dirname(own), basename(file))]);
-  const expected = named.map(ownFolderOf).filter(isFolderOfFile);
-  const isNew = !fs.existsSync(own);
-  const inside = isNew
-    ? foldersIn(layout.path)
-    : expected.filter(one => isInside(one, layout.path));
-  // With its own setting, the node's data stays where it is.
-  const beside = isNew && dataDir === undefined ? foldersBeside(own) : [];
-  const found = [...inside, ...beside];
-  const matching = found.filter(one => expected.includes(one));
-  const [from] = matching;
-  if (isNew && matching.length === 1 && inside.every(one => one === from))
-    return move(from!, own, log);
-  if (inside.length > 0)
-    throw invalid(
-      `${inside[0]} has the data of an earlier launcher, which must not be replicated. If that is this node, ${isNew ? 'name its database with --file, or ' : ''}rename the folder to ${own}. Otherwise move it out of --dir.`,
-    );
-  if (beside.length > 0)
-    throw invalid(
-      `this node would start empty, but ${beside[0]} has the data of a launcher. If that is this node, rename the folder to ${own}. If it belongs to another application, create the empty folder ${own}.`,
-    );
+/** The paths of a launcher's settings. They are absolute, and without links. */
+export interface Paths {
+  /** That of --dir, or else of --file. */
+  readonly path: string;
+  readonly hasDir: boolean;
+  /** With --dir, those of --file. */
+  readonly databases: readonly string[];
+  readonly dataDir: string;
 }
 
-function move(from: string, to: string, log: Log): void {
-  const file = from.slice(0, -END.length);
-  const record = new PathRecord(file, from);
-  try {
-    // A standby that was killed has left a folder at its file's path.
-    if (statOf(file)?.isDirectory() && fs.readdirSync(file).length === 0) fs.rmdirSync(file);
-    renameDurably(systemHost, from, to);
-  } finally {
-    record.close();
+/** It holds the folder's lock until it is disposed. */
+export class EarlierFolder implements Disposable {
+  readonly path: string;
+  /** The launcher's own folder, which does not exist yet. */
+  readonly target: string;
+  /** The node's data until the rename. */
+  readonly dataDir: string;
+  readonly #hasDir: boolean;
+  readonly #record: PathRecord;
+
+  constructor(folder: string, { path, hasDir, dataDir }: Paths) {
+    this.path = folder;
+    this.target = ownFolderOf(path);
+    const isMoved = isInside(dataDir, this.target);
+    this.dataDir = isMoved ? join(folder, relative(this.target, dataDir)) : dataDir;
+    this.#hasDir = hasDir;
+    this.#record = new PathRecord(dataPathOf(folder), folder);
   }
-  log('info', `the launcher's folder ${from} is now ${to}`);
+
+  /** The node must be closed. */
+  rename(): void {
+    const file = dataPathOf(this.path);
+    // A standby that was killed has left a folder at its file's path.
+    if (this.#hasDir && statOf(file)?.isDirectory() && namesIn(file).length === 0)
+      fs.rmdirSync(file);
+    fs.mkdirSync(dirname(this.target), { recursive: true });
+    renameDurably(systemHost, this.path, this.target);
+  }
+
+  [Symbol.dispose](): void {
+    this.#record.close();
+  }
+}
+
+/** Returns null if the launcher can use its own folder. Throws PathInUse while the earlier launcher runs. */
+export function findEarlierFolder(paths: Paths): EarlierFolder | null {
+  const own = ownFolderOf(paths.path);
+  const hasOwn = fs.existsSync(own);
+  const home = homeOf({
+    hasDir: paths.hasDir,
+    hasOwn,
+    keepsNode: isInside(paths.dataDir, own),
+    nearby: nearbyFolders(paths, hasOwn),
+  });
+  switch (home.kind) {
+    case 'own':
+      return null;
+    case 'earlier':
+      return new EarlierFolder(home.folder, paths);
+    case 'wouldReplicate':
+      throw invalid(
+        `${home.folder} has the data of a launcher with one file, which must not be replicated. If that is this node, ${ONE_FILE_STEP}${hasOwn ? '' : 'name its database with --file, or '}rename ${home.folder} to ${own}. Otherwise move it out of --dir.`,
+      );
+    case 'wouldStartEmpty':
+      throw invalid(
+        `this node would start empty, but ${home.folder} has the data of a launcher. If that is this node, ${paths.hasDir ? ONE_FILE_STEP : ''}rename the folder to ${own}. If it belongs to another application, create the empty folder ${own}.`,
+      );
+    case 'needsDir':
+      throw invalid(
+        `${home.folder} has the data of a launcher with --dir. If that is this node, start it with --dir ${dataPathOf(home.folder)}. If it belongs to another application, create the empty folder ${own}.`,
+      );
+    default:
+      return unreachable(home);
+  }
+}
+
+function nearbyFolders(paths: Paths, hasOwn: boolean): NearbyFolder[] {
+  const { path, hasDir, databases, dataDir } = paths;
+  const parent = dirname(path);
+  const named = databases.flatMap(file => [file, join(parent, basename(file))]).map(ownFolderOf);
+  const described = (place: NearbyFolder['place'], folders: readonly string[]): NearbyFolder[] =>
+    folders
+      .filter(folder => fs.existsSync(join(folder, 'lock')))
+      .map(folder => ({ ...factsOf(folder), place, isNamed: named.includes(folder) }));
+  // A walk of the whole folder would delay each start.
+  if (hasOwn)
+    return described(
+      'inside',
+      named.filter(one => isInside(one, path)),
+    );
+  const siblings = namesIn(parent).filter(name => name.endsWith(END));
+  const nearby = [
+    ...(hasDir ? described('inside', foldersIn(path)) : described('around', foldersAround(path))),
+    ...described(
+      'beside',
+      siblings.map(name => join(parent, name)),
+    ),
+  ];
+  // A rename would take the node's data away from the path of --data-dir.
+  return nearby.filter(one => hasHadFolder(one) || !isInside(dataDir, one.path));
+}
+
+function factsOf(folder: string): Omit<NearbyFolder, 'place' | 'isNamed'> {
+  const { cluster, isFolder = false } = recordedIn(folder);
+  const file = dataPathOf(folder);
+  // 0.13 has deleted the ready copy only after the rename. A standby's path is an empty folder, or missing.
+  const isStandby = fs.existsSync(join(folder, 'ready.db')) && namesIn(file).length === 0;
+  return {
+    path: folder,
+    isFolder,
+    cluster,
+    hasNode: fs.existsSync(join(folder, 'node')),
+    hasFile: statOf(file)?.isFile() === true || isStandby,
+  };
 }
 
 function foldersIn(root: string): string[] {
   const named = walk(root, path => parentOf(path).endsWith(END)).filter(([path]) =>
     path.endsWith(END),
   );
-  return [...named.map(([path]) => locate(root, path).toString())].filter(isFolderOfFile);
+  return [...named.map(([path]) => locate(root, path).toString())];
 }
 
-function foldersBeside(own: string): string[] {
-  const names = fs.existsSync(dirname(own)) ? fs.readdirSync(dirname(own)) : [];
-  const folders = names.filter(name => name.endsWith(END)).map(name => join(dirname(own), name));
-  return folders.filter(one => isFolderOfFile(one) && fs.existsSync(join(one, 'node')));
+/** The nearest comes first. */
+function foldersAround(path: string): string[] {
+  const parent = dirname(path);
+  return parent === dirname(parent) ? [] : [ownFolderOf(parent), ...foldersAround(parent)];
+}
+
+function namesIn(path: string): string[] {
+  return statOf(path)?.isDirectory() ? fs.readdirSync(path) : [];
+}
+
+function dataPathOf(folder: string): string {
+  return folder.slice(0, -END.length);
 }

@@ -1,10 +1,9 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { pathOfText } from '../../sqlite/import-export/folder-entries.ts';
-import { PathRecord } from '../file/path-record.ts';
-import { takeEarlierFolder } from './earlier-node.ts';
+import { findEarlierFolder } from './earlier-node.ts';
 import { type FolderSettings, layoutOf } from './layout.ts';
 import { LocalFolder } from './local-folder.ts';
 
@@ -47,38 +46,12 @@ test.each([
   expect([...ignored, ...kept].filter(path => isIgnored(pathOfText(path)))).toEqual(ignored);
 });
 
-/** Makes the folders of launchers with --file alone, and starts one with `--dir app --file app/data.db`. */
-function afterStart(earlier: string[], dataDir?: string): string[] {
-  const root = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'kontiki-layout-')));
-  onTestFinished(() => fs.rmSync(root, { recursive: true }));
-  for (const file of earlier) {
-    new PathRecord(join(root, file), join(root, `${file}.kontiki`)).close();
-    fs.mkdirSync(join(root, `${file}.kontiki/node`));
-  }
-  const dir = join(root, 'app');
-  takeEarlierFolder(layout({ dir, files: [join(dir, 'data.db')] }), dataDir, () => {});
-  const paths = fs.readdirSync(root, { recursive: true, encoding: 'utf8' });
-  return paths.filter(path => path.endsWith('node')).sort();
-}
-
-test("rule 29: the node's data moves beside the folder, and is never left behind or replicated", () => {
-  expect(afterStart(['data.db'])).toEqual(['app.kontiki/node']);
-  expect(afterStart(['app/data.db'])).toEqual(['app.kontiki/node']);
-  expect(afterStart(['data.db', 'other.db'])).toEqual([
-    'app.kontiki/node',
-    'other.db.kontiki/node',
-  ]);
-  expect(afterStart(['data.db'], '/elsewhere')).toEqual(['data.db.kontiki/node']);
-  expect(() => afterStart(['renamed.db'])).toThrow('would start empty');
-  expect(() => afterStart(['app/db/other.db'])).toThrow('must not be replicated');
-  expect(() => afterStart(['data.db', 'app/data.db'])).toThrow('must not be replicated');
-});
-
 test('rule 29: a launcher starts beside the folder of one that has not joined yet', () => {
   using root = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-layout-'));
   const first = new LocalFolder(layout({ dir: join(root.path, '1') }), () => {});
   fs.mkdirSync(join(first.folder, 'node'));
-  const second = layout({ dir: join(root.path, '2') });
-  expect(() => takeEarlierFolder(second, undefined, () => {})).not.toThrow();
+  const path = join(root.path, '2');
+  const second = { path, hasDir: true, databases: [], dataDir: `${path}.kontiki/node` };
+  expect(findEarlierFolder(second)).toBe(null);
   first.close();
 });

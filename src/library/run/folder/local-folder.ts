@@ -79,11 +79,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   async find(): Promise<Found> {
     this.record.checkPlace();
     const { isOwn, isFolder, left } = this.record.recorded;
-    const database = this.database === undefined ? undefined : statOf(this.database);
-    const found = (kind: Found['kind']): Found => ({
-      ...this.found(kind),
-      hasDatabase: database?.isFile() === true,
-    });
+    const found = (kind: Found['kind']): Found => this.found(kind);
     if (statAt(this.path, '') === null) return found('none');
     if (this.written !== null && isOwn) return found('own');
     const { hasData, changedMs, stamp } = await this.#contents();
@@ -165,14 +161,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   }
 
   read(source: string, stored: StoredPages): Batch {
-    return readFolder({ layout: this.layout, source, stored, log: this.log, keepsDatabase: false });
-  }
-
-  readBeside(stored: StoredPages): Batch {
-    const { layout, log } = this;
-    removePlaceholder(this.path);
-    fs.mkdirSync(dirname(this.database!), { recursive: true });
-    return readFolder({ layout, source: this.path, stored, log, keepsDatabase: true });
+    return readFolder({ layout: this.layout, source, stored, log: this.log });
   }
 
   async follow(current: () => StoredPages): Promise<void> {

@@ -72,8 +72,8 @@ export class NamedDatabases implements Reserved {
   }
 
   /** The folder's reader leaves the database's files alone, and their entries as they are. */
-  reserve(path: Path, ends: readonly string[] = ENDS): void {
-    for (const end of ends) this.#reserved.add(path + end);
+  #reserve(path: Path): void {
+    for (const end of ENDS) this.#reserved.add(path + end);
   }
 
   checkIsOther(path: Path, inode: bigint): void {
@@ -105,7 +105,7 @@ export class NamedDatabases implements Reserved {
       throw new Error(`${at} was replaced while the launcher opened it`);
     }
     this.#followed.set(path, { item, reader, inodes });
-    this.reserve(path);
+    this.#reserve(path);
     for (const end of ENDS.slice(1)) surveyor.unname(path + end);
     this.takeAccess();
   }

@@ -1,12 +1,10 @@
 // Reads a folder on which no application runs as one batch: the first data of a cluster, or a replacement.
 
 import type { Log } from '../../../core/base/log.ts';
-import type { FileEntry, FolderEntry } from '../../sqlite/import-export/folder-entries.ts';
-import { accessIn, statAt } from '../copy/disk.ts';
+import type { FolderEntry } from '../../sqlite/import-export/folder-entries.ts';
 import { newsAfter } from '../copy/ready-copy.ts';
 import { paced } from '../copy/steps.ts';
 import { Tree } from '../copy/tree.ts';
-import { ALL_ENDS } from '../file/sqlite-files.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { writerIn } from '../process/open-files.ts';
 import type { Part } from '../state/page-writer.ts';
@@ -18,8 +16,6 @@ export interface FolderSource {
   readonly layout: Layout;
   readonly source: string;
   readonly stored: StoredPages;
-  /** Rule 29: the cluster's single file takes the place of the folder's first database. */
-  readonly keepsDatabase: boolean;
   readonly log: Log;
 }
 
@@ -34,7 +30,7 @@ export async function* readFolder(given: FolderSource): AsyncGenerator<Part, voi
     );
   const [entries] = stored.batch === 0 ? [new Map()] : await paced(newsAfter(0, () => stored));
   const tree = new Tree();
-  if (stored.isFolder) for (const [id, entry] of entries) tree.set(id, entry);
+  for (const [id, entry] of entries) tree.set(id, entry);
   // An export is private, and the application may run as another user.
   const root = source === layout.path ? undefined : (tree.at('')?.entry as FolderEntry | undefined);
   const reader = new FolderReader({
@@ -47,13 +43,6 @@ export async function* readFolder(given: FolderSource): AsyncGenerator<Part, voi
     },
   });
   try {
-    if (stored.batch > 0 && !stored.isFolder) {
-      const path = pathIn(layout.path, layout.databases[0]!);
-      const access = stored.access ?? { ...accessIn(statAt(source, '')!), mode: 0o600 };
-      const file: FileEntry = entries.get(0);
-      reader.batch.set(0, { ...file, paths: [path], ...access, mtimeMs: Date.now() });
-      if (given.keepsDatabase) reader.databases.reserve(path, ALL_ENDS);
-    }
     yield* reader.take();
   } finally {
     await reader.close();

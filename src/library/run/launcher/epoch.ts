@@ -5,7 +5,6 @@ import { type Clock, every, waitAtMost, wallOf } from '../../../core/base/clock.
 import { messageOf } from '../../../core/base/errors.ts';
 import type { StartProgress } from '../../../core/base/launcher-status.ts';
 import type { Log } from '../../../core/base/log.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
 import { type Serving, served, stoppedServing, withAccess } from '../decisions/roster.ts';
 import { Deposed, PageWriter } from '../state/page-writer.ts';
@@ -24,8 +23,6 @@ export interface LauncherSettings {
   readonly hasBackups: boolean;
   /** The patterns of --ignore. Undefined without --dir. */
   readonly ignored?: readonly string[] | undefined;
-  /** Rule 29. */
-  readonly filesFrom?: { readonly id: NodeId; readonly name: string } | undefined;
   /** The address at which the other launchers reach this one's proxy. */
   readonly host: string;
   readonly port: number;

@@ -15,7 +15,6 @@ test('a first file that changes after its offer stays in place, and the error sa
     node: { id: 'a', cluster: 1, members: { list: () => [{ id: 'a' }] } },
     state: { pointer: writer.pointer, roster: { ...EMPTY_ROSTER, launchers } },
     file,
-    settings: {},
     log: () => {},
   } as never);
 

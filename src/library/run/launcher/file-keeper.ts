@@ -3,14 +3,12 @@
 
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
-import { FORMATS, type Pointer } from '../../sqlite/import-export/page-tables.ts';
-import { type Fit, fitOf, misfitText } from '../decisions/data-kind.ts';
-import { type FileAction, type FileFacts, fileAction, mayAdopt } from '../decisions/found-file.ts';
+import type { Pointer } from '../../sqlite/import-export/page-tables.ts';
+import { type FileAction, type FileFacts, fileAction } from '../decisions/found-file.ts';
 import { type Offer, offered, replacing, seeded, withAccess } from '../decisions/roster.ts';
 import { firstData } from '../decisions/succession.ts';
 import type { PageWriter } from '../state/page-writer.ts';
-import type { RunNode, RunState } from '../state/run-state.ts';
-import type { LauncherSettings } from './epoch.ts';
+import { otherKindOf, type RunNode, type RunState } from '../state/run-state.ts';
 import type { DatabaseFile, StoredPages } from './site.ts';
 import { storedFile } from './stored-file.ts';
 
@@ -18,7 +16,6 @@ interface KeeperParts {
   readonly node: RunNode;
   readonly state: RunState;
   readonly file: DatabaseFile;
-  readonly settings: Pick<LauncherSettings, 'filesFrom'>;
   readonly log: Log;
 }
 
@@ -36,37 +33,14 @@ export class MayHaveCommitted extends Error {}
 export class FileKeeper {
   replacement: Replacement | null = null;
   readonly #parts: KeeperParts;
-  /** Whether it has asked for the election in order to give its folder. */
-  #hasAsked = false;
-  /** Each attempt stops the application that works, so it asks only once. */
-  #hasTriedToGive = false;
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
   }
 
-  get isGiving(): boolean {
-    return this.#fitOf(this.#parts.state.pointer) === 'gives';
-  }
-
-  /** Rule 29: why this launcher can't run the application, or null. */
-  misfitOf(pointer: Pointer): string | null {
-    return misfitText(this.#fitOf(pointer), this.#parts.settings.filesFrom?.name ?? '');
-  }
-
-  /** Throws if no wait would let this launcher run the application. */
-  checkSettings(pointer: Pointer): void {
-    if (this.#fitOf(pointer).startsWith('needs')) throw new Error(this.misfitOf(pointer)!);
-  }
-
   /** Call it regularly while no application runs on this node. */
   async check(signal: AbortSignal): Promise<void> {
     const { node, state, file } = this.#parts;
-    const asks = this.isGiving && !this.#hasTriedToGive;
-    if (asks !== this.#hasAsked) await state.change(replacing(node.id, asks), signal);
-    this.#hasAsked = asks;
-    // The operator may still choose this node's files.
-    if (this.#isOtherKind) return;
     const action = await this.#clear();
     // A file that waits for its adoption becomes the copy itself.
     if (state.pointer.batch > 0)
@@ -82,9 +56,7 @@ export class FileKeeper {
   /** The winner of the election calls it before it writes the file. */
   async prepare(writer: PageWriter): Promise<void> {
     const { node, state, file, log } = this.#parts;
-    const misfit = this.misfitOf(writer.pointer);
-    if (misfit !== null) throw new Error(misfit);
-    if (this.isGiving) return this.#give(writer);
+    this.#checkKind(writer.pointer);
     const action = await this.#clear();
     if (writer.pointer.batch === 0) {
       // The offers may have changed since this node campaigned.
@@ -121,7 +93,7 @@ export class FileKeeper {
     const { node, state, file, log } = this.#parts;
     const { pointer } = state;
     const position = { cluster: node.cluster, batch: pointer.batch };
-    if (this.#isOtherKind) return file.unblock();
+    if (otherKindOf(pointer, file.isFolder) !== null) return file.unblock();
     if (node.members.list().length > 1 || pointer.batch === 0) {
       await this.#clear();
       if (pointer.batch > 0)
@@ -148,52 +120,26 @@ export class FileKeeper {
     }
   }
 
-  /** Whether the cluster has a single file and this launcher a folder, or the reverse. */
-  get #isOtherKind(): boolean {
-    const { state, file } = this.#parts;
-    const { batch, format } = state.pointer;
-    return batch > 0 && (format === FORMATS.folder) !== file.isFolder;
-  }
-
-  #fitOf({ batch, format }: Pointer): Fit {
-    const { node, file, settings } = this.#parts;
-    return fitOf({
-      self: node.id,
-      stored: batch === 0 ? 'none' : format === FORMATS.folder ? 'folder' : 'file',
-      ...{ hasDir: file.isFolder, hasFile: file.database !== undefined },
-      filesFrom:
-        file.isFolder && node.members.list().length === 1 ? node.id : settings.filesFrom?.id,
-    });
+  /** Rule 29. The first data of a new cluster may come from a member with the other flag. */
+  #checkKind(pointer: Pointer): void {
+    const refusal = otherKindOf(pointer, this.#parts.file.isFolder);
+    if (refusal !== null) throw refusal;
   }
 
   #current(signal: AbortSignal): StoredPages {
-    const { state, file } = this.#parts;
-    const stored = storedFile(state, state.pointer, signal);
-    if (stored.isFolder !== file.isFolder) throw new Error(this.misfitOf(state.pointer)!);
-    return stored;
+    const { state } = this.#parts;
+    const { pointer } = state;
+    this.#checkKind(pointer);
+    return storedFile(state, pointer, signal);
   }
 
   async #facts(): Promise<FileFacts> {
     const { node, state, file } = this.#parts;
     const found = await file.find();
-    const position = { cluster: node.cluster, batch: state.pointer.batch };
+    const { pointer } = state;
+    this.#checkKind(pointer);
+    const position = { cluster: node.cluster, batch: pointer.batch };
     return { found, position, isAlone: node.members.list().length === 1 };
-  }
-
-  /** Rule 29: the cluster gains this node's folder, and keeps its own database. */
-  async #give(writer: PageWriter): Promise<void> {
-    const { node, state, file, log } = this.#parts;
-    this.#hasTriedToGive = true;
-    const facts = await this.#facts();
-    log('info', `the cluster gains the files in ${file.path}`);
-    if (facts.found.hasDatabase && mayAdopt(facts)) {
-      const kept = await this.#replaceWith(file.path, writer);
-      await file.move('ready');
-      return log('info', `the folder is replicated. The previous database is in ${kept}`);
-    }
-    const batch = file.readBeside!(storedFile(state, writer.pointer));
-    await writer.write(batch, replacing(node.id, false));
-    log('info', `the folder is replicated, and the original is now ${await file.move('original')}`);
   }
 
   /** Moves away a file that must not stay. Returns `block` if the path is now free. */

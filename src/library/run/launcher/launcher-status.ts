@@ -14,8 +14,10 @@ import {
 } from '../decisions/succession.ts';
 import type { DatabaseFile } from './site.ts';
 
-const GAIN_STEP =
-  'The cluster is moving from one file to a folder. Restart the remaining nodes with --dir and --files-from.';
+const FLAG_STEPS = {
+  file: 'The cluster replicates one file. Restart the nodes that have --dir with --file-only.',
+  folder: 'The cluster replicates a folder. Restart the nodes that have --file-only with --dir.',
+};
 
 type NameOf = (id: NodeId) => string;
 
@@ -32,7 +34,9 @@ export function statusOf(
   const able = ableMembers(facts);
   const limit = able.length < facts.members.length && {
     runsOn: able,
-    ...(unfitMembers(facts).length > 0 && { runsOnStep: GAIN_STEP }),
+    ...(unfitMembers(facts).length > 0 && {
+      runsOnStep: FLAG_STEPS[facts.isFolder ? 'folder' : 'file'],
+    }),
   };
   const history = { lastFailure: failure, failures: failuresOf(facts.roster) };
   return {
@@ -50,7 +54,6 @@ function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: Databa
   const { roster, members, hasData, queue } = facts;
   if (members.length === 0) return 'This node has not joined its cluster yet.';
   if (queue[0] !== undefined) return `It is starting or stopping on ${nameOf(queue[0])}.`;
-  if (facts.misfit) return `This node can't start it: ${facts.misfit}`;
   const awaited = awaitedMembers(facts);
   if (awaited.length > 0) return waitForRelease(roster, awaited, nameOf);
   const first = hasData ? null : firstData(roster, members);

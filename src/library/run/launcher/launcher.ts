@@ -33,7 +33,7 @@ import {
   STABLE_MS,
   type SuccessionFacts,
 } from '../decisions/succession.ts';
-import { RunState, UnusableState } from '../state/run-state.ts';
+import { otherKindOf, RunState, UnusableState } from '../state/run-state.ts';
 import { ElectionChores } from './election-chores.ts';
 import { ELECTION, Epoch, type EpochParts, leaseMsOf, type Outcome } from './epoch.ts';
 import { FileChecks } from './file-checks.ts';
@@ -89,7 +89,8 @@ export class Launcher implements Router {
   #roster: Roster = EMPTY_ROSTER;
   #hasData = false;
   #isFolder = false;
-  #misfit: string | null = null;
+  /** Rule 29: the cluster has got the other kind of data since this launcher has registered. */
+  #isRefused = false;
   #heldAt: number;
   /** The file at the path has exactly the pages of the cluster. */
   #isComplete = false;
@@ -105,7 +106,7 @@ export class Launcher implements Router {
     const { node, site } = given;
     const { clock, log } = node.inspector;
     const state = new RunState(node);
-    this.#keeper = new FileKeeper({ node, state, file: site.file, log, settings: given.settings });
+    this.#keeper = new FileKeeper({ node, state, file: site.file, log });
     this.#checks = new FileChecks(this.#keeper, { clock, log });
     this.#parts = {
       ...{ ...given, state, clock, log },
@@ -198,8 +199,6 @@ export class Launcher implements Router {
     const keeper = this.#keeper;
     const { signal } = this.#stopping;
     if (keeper.replacement !== null) throw new Error('another replacement is waiting');
-    if (this.#misfit !== null || keeper.isGiving)
-      throw new Error(this.#misfit?.slice(0, -1) ?? 'the cluster has not gained its folder yet');
     if (!this.#isRegistered || !mayRun(this.#facts()))
       throw new Error('the cluster has not started yet. `kontiki status` says what it waits for');
     if (awaitedMembers(this.#facts()).length > 0)
@@ -254,7 +253,7 @@ export class Launcher implements Router {
     const { node } = this.#parts;
     const { route } = this;
     if (this.#stopping.signal.aborted) return 'stopping';
-    if (!this.#isRegistered || !node.health().isReady) return 'cluster';
+    if (!this.#isRegistered || this.#isRefused || !node.health().isReady) return 'cluster';
     if (this.#keepsCrashing) return 'failed';
     if (!isProven(this.#facts()))
       return this.#roster.launchers[node.id]?.hasFailed ? 'failed' : 'untried';
@@ -273,13 +272,13 @@ export class Launcher implements Router {
   }
 
   async #register(): Promise<void> {
-    const { node, state, settings } = this.#parts;
+    const { node, state, site, settings } = this.#parts;
     const { signal } = this.#stopping;
     try {
       await node.ready;
       const members = () => node.members.list().map(({ id }) => id);
       const register: RosterChange = roster => registered(node.id, settings, members())(roster);
-      await state.open(register, signal, pointer => this.#keeper.checkSettings(pointer));
+      await state.open(register, signal, site.file.isFolder);
       this.#isOnTrial = hasNewRelease(state.roster, node.id);
       this.#chores.begin();
       this.#state = { kind: 'standby' };
@@ -305,22 +304,28 @@ export class Launcher implements Router {
     this.onTick();
   }
 
-  /** Returns false while the node is out of service. */
+  /** Returns false while the node is out of service, and once the launcher is refused. */
   #refresh(): boolean {
-    const { node, state, clock } = this.#parts;
+    const { node, state, site, clock } = this.#parts;
     const holder = this.#queue[0]?.node ?? node.id;
     if (holder !== node.id || this.#state.kind === 'running') this.#heldAt = clock.now();
     try {
+      const { pointer } = state;
+      const refusal = otherKindOf(pointer, site.file.isFolder);
+      if (refusal !== null) {
+        this.#isRefused = true;
+        this.#failed.reject(refusal);
+        this.#withdraw('the cluster has another kind of data');
+        return false;
+      }
       this.#roster = state.roster;
       const { serving } = this.#roster;
       const isOther = serving !== null && serving.node !== node.id;
       this.#forwarding = isOther
         ? { ...serving, ...this.#ports.portOf(serving.node, serving) }
         : null;
-      const { pointer } = state;
       this.#hasData ||= pointer.batch > 0;
       this.#isFolder = pointer.format === FORMATS.folder;
-      this.#misfit = this.#keeper.misfitOf(pointer);
       this.reporter.read();
       return true;
     } catch {
@@ -337,7 +342,6 @@ export class Launcher implements Router {
       members: this.#isRegistered ? node.members.list().map(({ id }) => id) : [],
       hasData: this.#hasData,
       isFolder: this.#isFolder,
-      misfit: this.#misfit,
       queue: this.#queue.map(({ node }) => node),
       vacantMs: clock.now() - this.#heldAt,
     };

@@ -71,8 +71,6 @@ export interface DatabaseFile {
   unblock(): void;
   /** Returns the changes from `stored` to the file at `source`, which stays as it is. */
   read(source: string, stored: StoredPages): Batch;
-  /** Rule 29: like read(), for the folder at the path with the cluster's single file as its database. */
-  readBeside?(stored: StoredPages): Batch;
   /** Writes a copy of `stored` into the launcher's folder, and returns its path. */
   keep(stored: StoredPages): Promise<string>;
   /** Rule 20: updates the copy that write() will need. */

@@ -11,6 +11,7 @@ import {
   type Blocks,
   checkedPointer,
   type EntryRow,
+  FORMATS,
   PAGE_TABLES,
   type PageRow,
   POINTER_TABLE,
@@ -23,6 +24,7 @@ import {
 } from '../../sqlite/import-export/page-tables.ts';
 import type { SqlDraft } from '../../sqlite/machine/drafts.ts';
 import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
+import { refusalOf } from '../decisions/data-kind.ts';
 import { EMPTY_ROSTER, type Roster, type RosterChange } from '../decisions/roster.ts';
 
 export type RunNode = KontikiNode<SqliteDatabase>;
@@ -69,12 +71,10 @@ export class RunState {
     return this.#read(db => readEntries(db, batch, key));
   }
 
-  /** Creates the tables if the cluster is new, and changes the roster. @param check Throws if the launcher can't use the data. */
-  async open(
-    change: RosterChange,
-    signal: AbortSignal,
-    check?: (pointer: Pointer) => void,
-  ): Promise<void> {
+  /** Creates the tables if the cluster is new, and changes the roster. @param hasDir If it is given, this throws unless the data is of that kind. */
+  async open(change: RosterChange, signal: AbortSignal, hasDir?: boolean): Promise<void> {
+    // A draft that throws is never committed, so nothing else would show that a lagging member has read an old pointer.
+    await this.#retried(() => this.#node.read(() => null, { signal }), signal);
     await this.transaction(sql => {
       const tables = sql.all<{ name: string }>(TABLES).map(({ name }) => name);
       if (tables.length === 0) {
@@ -84,12 +84,14 @@ export class RunState {
         throw new UnusableState(
           'the data directory or the backup belongs to a program that uses Kontiki as a library or a preload. Write its database to a file with `kontiki backup export`, put that file at the path of --file, and use a new data directory and backup location. After a preload, its numbers may need a correction (docs/operate/from-preload.md).',
         );
+      const pointer = sql.all<Pointer>(READ_POINTER)[0]!;
       try {
-        const pointer = checkedPointer(sql.all<Pointer>(READ_POINTER)[0]!);
-        check?.(pointer);
+        checkedPointer(pointer);
       } catch (error) {
         throw new UnusableState((error as Error).message);
       }
+      const refusal = hasDir === undefined ? null : otherKindOf(pointer, hasDir);
+      if (refusal !== null) throw refusal;
       changeRoster(sql, change);
     }, signal);
   }
@@ -102,20 +104,12 @@ export class RunState {
    * `statements` may commit more than once, because an attempt with an unknown outcome is repeated. Binary commands take no write
    * lock. So only PageWriter may write the pages here, and what others read of them may be outdated at the commit.
    */
-  async transaction<T>(statements: (sql: Statements) => T, signal: AbortSignal): Promise<T> {
+  transaction<T>(statements: (sql: Statements) => T, signal: AbortSignal): Promise<T> {
     const writer = writerOf<SqlDraft>(this.#node)!;
-    for (;;) {
-      signal.throwIfAborted();
-      try {
-        // Unlike transaction(), this needs no round trip for the write lock.
-        return await writer.runStatements(
-          scope => scope.use(draft => statements(statementsOn(draft))),
-          signal,
-        );
-      } catch (error) {
-        await this.beforeRetry(error);
-      }
-    }
+    // Unlike transaction(), this needs no round trip for the write lock.
+    const attempt = (): Promise<T> =>
+      writer.runStatements(scope => scope.use(draft => statements(statementsOn(draft))), signal);
+    return this.#retried(attempt, signal);
   }
 
   /** One attempt with a binary command. Resolves to its PageReply. */
@@ -135,6 +129,17 @@ export class RunState {
     await pause(this.#node.inspector.clock, RETRY_MS);
   }
 
+  async #retried<T>(attempt: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    for (;;) {
+      signal.throwIfAborted();
+      try {
+        return await attempt();
+      } catch (error) {
+        await this.beforeRetry(error);
+      }
+    }
+  }
+
   #read<T>(query: (db: Database) => T): T {
     try {
       return this.#node.localRead(({ db }) => query(db));
@@ -143,6 +148,13 @@ export class RunState {
       throw error;
     }
   }
+}
+
+/** Rule 29: the error for a launcher that has --dir while the cluster has a single file, or the reverse. */
+export function otherKindOf({ batch, format }: Pointer, hasDir: boolean): UnusableState | null {
+  const kind = format === FORMATS.folder ? 'folder' : 'file';
+  const refusal = refusalOf(batch === 0 ? 'none' : kind, hasDir);
+  return refusal === null ? null : new UnusableState(refusal);
 }
 
 export function changeRoster(sql: Statements, change: RosterChange): void {

@@ -7,15 +7,19 @@ import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from 'vitest';
 import { Authority, hasOpenssl } from '../../../support/certificates.ts';
 import { IS_PROOF } from '../../../support/proof.ts';
-import { kontiki, Launchers, type Member, type Start, until } from '../launchers.ts';
+import { inFolder } from '../../../support/stored/run-data.ts';
+import {
+  dirOf,
+  kontiki,
+  Launchers,
+  type Member,
+  type Start,
+  until,
+  withDir,
+} from '../launchers.ts';
 
-const dirOf = ({ folder }: Member) => join(folder, 'app');
-const withDir = (member: Member): Start => ({
-  ...{ dir: dirOf(member), file: join(dirOf(member), 'data.db'), dataDir: null },
-});
 /** Runs in the application, in which `at` gives a path of its folder. */
-const inApplication = (member: Member, code: string) =>
-  member.call('eval', `const at = name => process.env.DATA + '/' + name; ${code}`);
+const inApplication = (member: Member, code: string) => member.call('eval', inFolder(code));
 const read = (member: Member, name: string) =>
   inApplication(
     member,
@@ -122,7 +126,7 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
       },
     );
 
-  test('rule 29: a cluster with a single file gains the folder of the node that the operator names', async () => {
+  test('rule 29: a cluster with one file refuses --dir, and moves to a folder as "From one file to a folder" says', async () => {
     await using cluster = await Launchers.start(3, () => ({ dataDir: null }));
     const source = await cluster.active();
     const [one, two] = cluster.others(source);
@@ -130,29 +134,26 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     await one.stop();
     expect([await one.start(withDir(one)).exited, one.log]).toEqual([
       1,
-      expect.stringContaining('--files-from'),
+      expect.stringContaining('Start this node with --file-only'),
     ]);
-    for (const member of [one, two, source]) {
-      if (member === source)
-        await expect
-          .poll(async () => (await source.admin(['status'])).out, { timeout: 60_000 })
-          .toMatch(/can-lose=0.*moving from one file to a folder/);
-      await member.stop();
-      put(dirOf(member), { upload: member.name, 'data.db': 'stale' });
-      await member.start({ ...withDir(member), flags: ['--files-from', source.name] }).ready();
-      await member.call('add', 'a');
-    }
-    await one.logs("is not the cluster's data");
-    await source.stop('SIGKILL');
-    expect([await (await cluster.active()).call('get', 'a'), await read(one, 'upload')]).toEqual([
-      4,
-      source.name,
-    ]);
-    const dataDir = `${dirOf(source)}.kontiki/node`;
-    expect([await source.start({ dataDir }).exited, source.log]).toEqual([
-      1,
-      expect.stringContaining('Start this node with --dir'),
-    ]);
+    expect(fs.readdirSync(one.folder)).toEqual(['data.db.kontiki']);
+
+    fs.mkdirSync(dirOf(source));
+    const copy = `VACUUM INTO '${join(dirOf(source), 'data.db')}'`;
+    expect(await source.admin(['sql', '--write', copy])).toMatchObject({ code: 0 });
+    put(dirOf(source), { upload: 'kept' });
+    await cluster.stopAll();
+    for (const member of cluster.members)
+      member.start({ ...withDir(member), dataDir: join(member.folder, 'app-node') });
+    await Promise.all(cluster.members.map(member => member.ready()));
+    await (await cluster.active()).stop('SIGKILL');
+    const next = await cluster.active();
+    expect([await next.call('add', 'a'), await read(next, 'upload')]).toEqual([2, 'kept']);
+
+    // The way back.
+    await cluster.stopAll('SIGKILL');
+    for (const member of [source, two]) member.start();
+    expect(await (await cluster.active()).call('get', 'a')).toBe(1);
   });
 
   test('rules 16 and 27: a cluster of one follows a restore by the application, and adopts changes after its stop', async () => {

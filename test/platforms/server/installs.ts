@@ -163,6 +163,7 @@ async function placement(lab: Lab): Promise<void> {
     assert.match(await release.get('pods', '{..conditions[*].message}'), /topology spread/);
     const machines = (await release.get('pods', '{..spec.nodeName}')).split(' ');
     assert.deepEqual(machines.sort(), ['node1', 'node2']);
+    return true;
   });
   await release.upgrade('spread.nodes=DoNotSchedule');
   await release.healthy();

@@ -4,8 +4,8 @@
 //   npx tsx scripts/samples.ts DIRECTORY NAME
 //
 // It goes to test/compat/samples/NAME: data directories of a server's three members, stopped in order and killed,
-// those of an embedded cluster, a backup of each, a checkpoint, what the build itself answered about them, and
-// the data of `kontiki run`. The build must be 0.12 or later.
+// those of an embedded cluster, a backup of each, a checkpoint, what the build itself answered about them, the
+// logs of its state machines, and the data of `kontiki run`. The build must be 0.13 or later.
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -26,6 +26,7 @@ import {
   writeServerData,
 } from '../test/support/stored/server-data.ts';
 import { root } from './lib.mjs';
+import { sampleMachines } from './samples/machines.ts';
 import { sampleRun } from './samples/run.ts';
 
 /** Below the ports that tests take, so that nobody answers there when the data is opened elsewhere. */
@@ -114,6 +115,7 @@ const expected = {
   server: await sampleServer(resolve(build), into),
   ...(await sampleLibrary(resolve(build), into)),
 };
+await sampleMachines(resolve(build), into);
 await sampleRun(resolve(build), into);
 const file = join(into, 'expected.json');
 writeFileSync(file, JSON.stringify(expected, null, 2));

@@ -13,6 +13,7 @@ import { readContents, repeatSessions, type ServerData } from './server-data.ts'
 export const RELEASES: readonly string[] = RELEASED;
 /** Scheduled backups, library backups and checkpoints exist since 0.4. */
 export const RELEASES_WITH_BACKUPS = RELEASES.slice(RELEASED.indexOf('de3bbbd'));
+export const RELEASES_WITH_MACHINES = RELEASES.slice(RELEASED.indexOf('68ec00e'));
 export const RELEASES_WITH_RUN = RELEASES.slice(RELEASED.indexOf('0fc000e'));
 export const RELEASES_WITH_FOLDER = RELEASES.slice(RELEASED.indexOf('68ec00e'));
 
@@ -24,6 +25,7 @@ type SampleName =
   | 'library-backup'
   | 'checkpoint'
   | 'lagging'
+  | 'machines'
   | 'run-three'
   | 'run-one'
   | 'run-backup'

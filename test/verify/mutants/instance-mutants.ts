@@ -106,9 +106,9 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   ),
   bug(
     'no-save-at-the-last-stop',
-    'a graceful stop loses the latest writes',
+    'a graceful stop leaves no checkpoint of the latest writes, and does not release the lease',
     ['library/instances/host/instance', 'mayBeLast && !this.#lacksState', 'false'],
-    [CHECKPOINTS, 'keeps its address'],
+    ['test/library/instances/lease.long.test.ts', 'the last save outlasts'],
   ),
   {
     name: 'running-cluster-ignored',

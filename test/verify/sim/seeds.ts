@@ -562,11 +562,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     stack: 'node',
   },
   {
-    why: 'virtual time passed while the simulated store read a checkpoint, so the last save timed out',
-    seed: 840001162,
-    plan: NAMED_PLANS['instances']!('core'),
-  },
-  {
     why: 'a restored cluster was replaced before its first write, and the operator then chose its data',
     seed: 840001765,
     plan: { servers: true },

@@ -56,7 +56,8 @@ export async function instanceStarter(
       address: addresses[i]!,
       ...(store !== 'none' && {
         anyReplicaCount: true,
-        checkpoint: { store: release.backupDirectory(directory) },
+        // Before 0.13, a cluster wrote no journal without this option.
+        checkpoint: { store: release.backupDirectory(directory), requireLease: true },
       }),
       machine: new Counter(),
       transport: release.tcpTransport(),

@@ -253,16 +253,16 @@ describe('rule 3: a failing store', () => {
   });
 
   test.each(['skip', 'suspend'] as const)(
-    'a call that is in flight during a pause (%s) waits for the store',
+    'a read that is in flight during a pause (%s) waits for the store',
     async pause => {
       const service = new LeasedService();
       const [node] = await service.cluster(1);
-      const result = node.propose(1, { timeoutMs: 30_000 });
+      const result = node.read(({ value }) => value, { timeoutMs: 30_000 });
       node.store.fault = 'hanging';
       service.clock[pause](15_000);
       await expect(service.done(result)).rejects.toMatchObject({
-        code: 'TIMEOUT',
-        outcome: 'unknown',
+        code: 'NO_LEADER',
+        message: expect.stringContaining('lease'),
       });
     },
   );

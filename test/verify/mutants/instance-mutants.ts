@@ -69,6 +69,12 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     [TRANSCRIPTS, 'slow-election'],
   ),
   bug(
+    'restarted-voter-is-awaited',
+    'a bootstrap waits for the promise of a voter that has restarted',
+    ['library/instances/core/joiner', 'self.peers.isSuperseded(voter)', 'false'],
+    ['src/library/instances/core/core.test.ts', 'voter that has restarted'],
+  ),
+  bug(
     'failed-load-starts-empty',
     'a store that cannot be read passes for an empty one',
     [

@@ -137,9 +137,13 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   ),
   bug(
     'refusal-ends-the-journal',
-    'a refused read passes for an empty journal',
-    ['library/instances/journal/store', 'throw new Error(JOURNAL_WITHDRAWN)', 'return []'],
-    [FAILING, 'refused for two seconds'],
+    'a leader that is refused the journal commits without it',
+    [
+      'library/instances/host/journal-host',
+      'incarnation.firstIndex === 0',
+      'incarnation.firstIndex === 0 || this.#parts.store.isAbsent',
+    ],
+    [JOURNAL, 'never seen the journal'],
   ),
   bug(
     'failed-append-commits',

@@ -622,11 +622,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     plan: { singleFault: true, classes: ['slowDisk'] },
   },
   {
-    seed: 798759449,
-    why: 'a bootstrap waited for the promise of a voter that had restarted',
-    plan: NAMED_PLANS['single-service']!('core'),
-  },
-  {
     why: 'the last read of a run was the first to meet a flipped bit',
     seed: 913200207,
     plan: { singleFault: true, servers: true },

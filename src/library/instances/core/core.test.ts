@@ -131,6 +131,13 @@ test('the promises of a majority are not enough', () => {
   expect(talk([a, d])).toBe('a');
 });
 
+test('a proposer does not wait for the promise of a voter that has restarted', () => {
+  const [a, b] = proposed();
+  const first = a.card.promisedCluster;
+  a.hears({ card: { ...b.card, birth: 2, serial: b.card.serial + 1 } });
+  expect(a.card.promisedCluster).not.toBe(first);
+});
+
 test('an instance with another list promises nothing', () => {
   const all = proposed();
   all[3].sees('abcde');

@@ -24,6 +24,7 @@ export type Action = [
   first: string | null,
   second: string | null,
   schema: string | null,
+  trigger?: string | null,
 ];
 
 export interface NativeDatabase {

@@ -1,4 +1,4 @@
-// Random migration scripts on a plain SQLite, on the engines of 0.7 and 0.8, and on today's.
+// Random migration scripts on a plain SQLite, on the engine of the last release, and on today's.
 // KONTIKI_SEED=5-200 npx vitest run test/compat/released/migrations.long.test.ts runs other seeds.
 
 import { expect, onTestFinished, test } from 'vitest';
@@ -6,7 +6,7 @@ import * as library from '../../../src/library/entry/index.ts';
 import * as present from '../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { seedRange } from '../../support/proof.ts';
-import { buildReleased, hasHistory, type Released } from '../../support/released.ts';
+import { buildReleased, hasHistory, LAST_RELEASE, type Released } from '../../support/released.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 import {
   type Migration,
@@ -34,7 +34,6 @@ async function open(commit?: Released) {
   const routes = {
     exec: (script: string) => db.exec(script),
     nested: (script: string) => db.transaction(tx => tx.exec(script)),
-    // 0.7 lacks this client, which counts as a refusal.
     libsql: async (script: string) => engine.libsqlClient(cluster).executeMultiple(script),
   };
   return async ({ setUp, statements }: Migration, route: Route) => {
@@ -46,23 +45,21 @@ async function open(commit?: Released) {
 }
 
 test.runIf(hasHistory()).each(seedsIn(seedRange({ ci: '1', proof: '1-4' })))(
-  "a migration that had SQLite's result in a release still has it, with seed %i",
+  "a migration that had SQLite's result in the last release still has it, with seed %i",
   { timeout: 120_000 },
   async seed => {
     const random = Prng.stream(seed, 'migrations');
-    const runners = await Promise.all([open(), open('be93170'), open('30784ae')]);
+    const runners = await Promise.all([open(), open(LAST_RELEASE)]);
     let rightBefore = 0;
     for (let i = 0; i < SCRIPTS_PER_SEED; i++) {
       const migration = migrationOf(random);
       const route = random.pick(ROUTES);
       const plain = runOnSqlite(migration);
       if (plain.state === null) continue;
-      const [now, ...released] = await Promise.all(runners.map(run => run(migration, route)));
+      const [now, released] = await Promise.all(runners.map(run => run(migration, route)));
       const story = [route, migration.setUp, ...migration.statements, now!.error].join('\n');
       if (plain.commitsOrphans && now!.error?.includes('refer to missing rows')) continue;
-      const isGuarded = route === 'libsql' ? plain.hasCascadingDrop : plain.losesChildren;
-      // A guard refuses nothing that 0.8 has accepted.
-      if (released.slice(isGuarded ? 1 : 0).some(({ state }) => state === plain.state)) {
+      if (released!.state === plain.state) {
         expect(now!.state, story).toBe(plain.state);
         rightBefore += 1;
       }

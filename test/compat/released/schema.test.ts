@@ -1,4 +1,4 @@
-// Programs of 0.8 that read or change the schema.
+// Programs of the last release that read or change the schema.
 
 import { promisify } from 'node:util';
 import { CompiledQuery, Kysely } from 'kysely';
@@ -14,7 +14,8 @@ import { memoryCluster } from '../../library/sqlite/database.ts';
 
 const OFF = 'PRAGMA foreign_keys = OFF';
 const ON = 'PRAGMA foreign_keys = ON';
-/** Cascades only with foreign keys on, and leaves no orphans without them. */
+const REFUSAL = 'refer to deleted rows of plans';
+/** Cascades with foreign keys on, and is refused without them. */
 const REPLACE = 'REPLACE INTO plans SELECT * FROM plans';
 const SCHEMA = `CREATE TABLE plans (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
   CREATE TABLE subscriptions (plan REFERENCES plans ON DELETE CASCADE);
@@ -42,8 +43,8 @@ describe('foreign keys within withMigrationLock()', () => {
         await client[method](OFF);
         await libsqlClient(cluster).execute(ON);
         await db.run(ON);
-        await client.batch([`${REPLACE} WHERE id = 1`], 'write');
-        await client[method](REPLACE);
+        await expect(client.batch([`${REPLACE} WHERE id = 1`], 'write')).rejects.toThrow(REFUSAL);
+        await expect(client[method](REPLACE)).rejects.toThrow(REFUSAL);
       });
       expect(await children()).toBe(3);
     },
@@ -68,7 +69,8 @@ describe('foreign keys within withMigrationLock()', () => {
       await client.execute(OFF);
       const exec = connect();
       for (const script of scripts) await exec(script);
-      await db.run(REPLACE);
+      const outcome = await db.run(REPLACE).then(() => 'cascades', String);
+      expect(outcome).toContain(left === 0 ? 'cascades' : REFUSAL);
     });
     expect(await children()).toBe(left);
   });

@@ -74,7 +74,15 @@ class NodeClient extends Client {
 
   execute(query: Query): Promise<Result> {
     if (query.kind !== 'read') return this.#write(query);
-    return this.settings.isRemote ? this.#remoteRead(query) : this.#read(query);
+    if (this.settings.isRemote) return this.#remoteRead(query);
+    const rebuild = this.#unfinishedRebuild;
+    return rebuild === null ? this.#read(query) : executeIn(rebuild, query);
+  }
+
+  /** The write lock of the caller's migration, while only that shows the caller's earlier transactions. */
+  get #unfinishedRebuild(): Scope | null {
+    const hold = this.migrator?.hold;
+    return hold?.state.isUnfinished ? hold.keptLock : null;
   }
 
   async #remoteRead(query: Query): Promise<Result> {
@@ -196,7 +204,7 @@ class NodeClient extends Client {
     options: TransactionOptions,
     isDeferred = false,
   ): Promise<void> {
-    if (this.isInCallback || taskOfLastWrite === runningTask())
+    if (this.isInCallback || taskOfLastWrite === runningTask() || this.#unfinishedRebuild !== null)
       return this.transaction(callback, options);
     const upcoming = this.settings.upcomingReads?.() ?? null;
     let transaction = await this.#beginRead(upcoming, isDeferred);

@@ -1,5 +1,6 @@
 // One connection to SQLite. It runs the node's own statements freely, and the user's under the rules of allowed-sql.ts.
 
+import { randomUUID } from 'node:crypto';
 import type { SqlParameters, SqlValue } from '../database.ts';
 import {
   type Action,
@@ -43,8 +44,13 @@ const CHILD_OF = `SELECT t.name FROM sqlite_schema t, pragma_foreign_key_list(t.
   WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE AND t.name <> ?1
     AND k.on_delete NOT IN ('NO ACTION', 'RESTRICT')`;
 
+/** The function that the node's own triggers call (row-watch.ts). */
+export const ROW_FUNCTION: string = `${RECORDS_TABLE}_row`;
+
 export class Connection {
   readonly native: NativeDatabase;
+  /** The authorizer can't tell a trigger from a common table expression of the same name, so no user may know this one. */
+  readonly ownTriggerPrefix: string = randomUUID();
   /** Set while a table may be dropped although others refer to it. */
   hasKeysOff = false;
   /** Set on the connection that writes for sqliteDatabase(). */
@@ -75,7 +81,8 @@ export class Connection {
     const { constants } = sqlite();
     native.setAuthorizer((...action) => {
       const statement = this.#current;
-      if (statement === null) return constants['SQLITE_OK']!;
+      if (statement === null || action[4]?.startsWith(this.ownTriggerPrefix))
+        return constants['SQLITE_OK']!;
       statement.forgetSchema();
       statement.countAction();
       this.#actions?.push(action);

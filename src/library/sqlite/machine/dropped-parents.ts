@@ -4,6 +4,7 @@ import { invalid } from '../../../core/base/check-options.ts';
 import type { Connection } from '../engine/connection.ts';
 import { outlineOf, quoted, tokensOf, trimStart, unquoted } from '../sql/tokens.ts';
 import { type Columns, count, firstValue, hasTable, keysTo } from './key-actions.ts';
+import { folded } from './parent-keys.ts';
 
 /** Bounds the memory. A rebuild that brings back none of these parents gets only the warning. */
 const PARENTS_MAX = 100_000;
@@ -49,7 +50,7 @@ export class DroppedParents {
     const lost = cascades.find(
       one =>
         !one.isChildDropped &&
-        renamed.has(one.columns[0].parent.toLowerCase()) &&
+        renamed.has(folded(one.columns[0].parent)) &&
         hasLostChildren(connection, one),
     );
     if (lost === undefined)
@@ -114,9 +115,9 @@ function countChildren(connection: Connection, [{ child, childColumn }]: Columns
 }
 
 /** In lower case; null unless the statement renames a table. */
-function newNameIn(sql: string): string | null {
+export function newNameIn(sql: string): string | null {
   const tokens = tokensOf(trimStart(sql), 8).filter(({ key }) => key !== ';');
   return /^ALTER .* RENAME TO \S+$/.test(outlineOf(tokens))
-    ? unquoted(tokens.at(-1)!).toLowerCase()
+    ? folded(unquoted(tokens.at(-1)!))
     : null;
 }

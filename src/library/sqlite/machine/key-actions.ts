@@ -16,7 +16,7 @@ const KEYS_TO = `SELECT t.name AS child, k.id, k."from" AS childColumn, ?1 AS pa
     k.on_delete NOT IN ('NO ACTION', 'RESTRICT') AS onDelete, k.on_update NOT IN ('NO ACTION', 'RESTRICT') AS onUpdate,
     k.on_delete = 'CASCADE' AS deletes
   FROM sqlite_schema t, pragma_foreign_key_list(t.name) k WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE`;
-const DEFINITIONS = `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND sql LIKE '%REPLACE%'`;
+export const DEFINITIONS = `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND sql LIKE '%REPLACE%'`;
 /** The name is NULL for a table without row ids. */
 const ORPHANS = `SELECT "rowid" || ' ' || fkid AS name FROM pragma_foreign_key_check(?1) WHERE parent = ?2 COLLATE NOCASE`;
 const LIST_ORPHANS = `SELECT json_group_array(name) AS n FROM (${ORPHANS})`;

@@ -11,16 +11,8 @@ const PARENTS = `SELECT DISTINCT lower(k."table") AS name FROM sqlite_schema t, 
 const DEFINITIONS = 'SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE';
 const GENERATED = /\bAS\s*\(/i;
 
-/** The rows that refer to missing rows of one table. */
-interface Missing {
-  /** Whether the parent's table exists. */
-  readonly exists: boolean;
-  /** For each missing key, a child table that refers to it. */
-  readonly children: Map<string, string>;
-}
-
-/** By the name of the parent table, in lower case. */
-export type MissingParents = ReadonlyMap<string, Missing>;
+/** By the name of the parent table, in lower case: for each missing key, a child table that refers to it. */
+export type MissingParents = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
 /** Whether the statement may be the step of a rebuild after which a table is missing for a while. */
 export function mayRemoveTable(sql: string): boolean {
@@ -36,52 +28,52 @@ export function missingParentsIn(
     statements === undefined || statements.some(mayRemoveTable)
       ? () => true
       : riskOf(connection, statements);
-  const all = new Map<string, Missing>();
-  for (const { name } of connection.own(PARENTS).all()) {
-    const parent = String(name);
-    const exists = hasTable(connection, parent);
-    const children = new Map<string, string>();
-    for (const columns of keysTo(connection, parent).filter(columns => columns.some(isAtRisk)))
-      for (const key of missingKeys(connection, columns, exists))
-        children.set(key, columns[0].child);
-    all.set(parent, { exists, children });
-  }
-  return all;
+  const parents = connection
+    .own(PARENTS)
+    .all()
+    .map(({ name }) => String(name));
+  return new Map(
+    parents.map(parent => [parent, childrenByMissingKey(connection, parent, isAtRisk)]),
+  );
+}
+
+export function missingKeysOf(connection: Connection, parent: string): Set<string> {
+  return new Set(childrenByMissingKey(connection, parent, () => true).keys());
 }
 
 export function hasOrphans(all: MissingParents): boolean {
-  return all.values().some(({ children }) => children.size > 0);
+  return all.values().some(children => children.size > 0);
 }
 
-/**
- * Throws if a row refers to a missing parent to which none referred before. So old orphans may stay, and may be copied.
- *
- * @param allowsMissingTable A later transaction may bring a parent's table back.
- * @returns Whether the check has passed only for that reason.
- */
+/** Throws if a row refers to a missing parent to which none referred before. So old orphans may stay, and may be copied. */
 export function checkNoNewOrphans(
   now: MissingParents,
   before: MissingParents,
-  { hasKeysOff = true, allowsMissingTable = false } = {},
-): boolean {
-  let awaitsTable = false;
-  for (const [parent, { exists, children }] of now) {
+  hasKeysOff: boolean,
+): void {
+  for (const [parent, children] of now) {
     // A parent with a new name may be one that the transaction has renamed.
     const known = [...before].filter(
       ([old]) => old === parent || !(before.has(parent) || now.has(old)),
     );
-    const added = children
-      .entries()
-      .find(([key]) => !known.some(([, old]) => old.children.has(key)));
+    const added = children.entries().find(([key]) => !known.some(([, old]) => old.has(key)));
     if (added === undefined) continue;
-    if (exists || !allowsMissingTable) {
-      const error = orphansError(added[1], parent, hasKeysOff);
-      error.message += '. Delete or correct the child rows first, or in the same transaction';
-      throw error;
-    }
-    awaitsTable = true;
+    const error = orphansError(added[1], parent, hasKeysOff);
+    error.message += '. Delete or correct the child rows first, or in the same transaction';
+    throw error;
   }
-  return awaitsTable;
+}
+
+function childrenByMissingKey(
+  connection: Connection,
+  parent: string,
+  isAtRisk: (key: Key) => boolean,
+): Map<string, string> {
+  const exists = hasTable(connection, parent);
+  const children = new Map<string, string>();
+  for (const columns of keysTo(connection, parent).filter(columns => columns.some(isAtRisk)))
+    for (const key of missingKeys(connection, columns, exists)) children.set(key, columns[0].child);
+  return children;
 }
 
 /** The keys are the same for a number and its text, because a rebuild may change the type. */

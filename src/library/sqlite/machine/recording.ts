@@ -98,10 +98,15 @@ export function repeatStep(
   }
 }
 
-export function repeatSteps(database: OpenDatabase, recording: Recording): void {
+export function repeatSteps(
+  database: OpenDatabase,
+  recording: Recording,
+  runAt = (_position: number): typeof runStep => runStep,
+): void {
   for (const [position, step] of recording.steps.entries()) {
     const [sql, , expected] = step;
-    const attempt = () => repeatStep(database, contextAt(recording, position), step);
+    const attempt = () =>
+      repeatStep(database, contextAt(recording, position), step, runAt(position));
     let { count, error } = attempt();
     // Release 0.7 has recorded statements that `node:sqlite` refuses only at their first run.
     if (count !== expected && isBindingError(error)) ({ count, error } = attempt());

@@ -27,6 +27,7 @@ import { resultCodeOf, SQLITE_ERROR, sqlite } from '../native.ts';
 import { excerptOf } from '../sql/excerpt.ts';
 import { isRebuild, kindOf, statementsOf } from '../sql/statements.ts';
 import { BaseMachine } from './base-machine.ts';
+import { DeletedParents } from './deleted-parents.ts';
 import { OpenDatabase } from './open-database.ts';
 
 export interface SqliteContext extends CommandContext {
@@ -170,6 +171,7 @@ class Machine extends BaseMachine<{ readonly type: string }> {
   }
 }
 
+/** Its stamp has no `format`, because a cluster may have applied the migration under the rules of an older one. */
 const ANY_CONTEXT: StampedContext = { index: 1, term: 1, stamp: { time: 0, seed: 0 } };
 
 /** Never calls then() of an ORM's query, which would run it. */
@@ -198,7 +200,7 @@ function migrate(
   const run = () => {
     for (const [i, sql] of scripts.entries()) {
       try {
-        if (rebuilds) rebuild(database, sql, own);
+        if (rebuilds) rebuild(database, sql, own, context.stamp?.format !== undefined);
         else database.writable.exec(sql);
       } catch (cause) {
         const why = messageOf(cause).replace(/\.$/, '');
@@ -211,12 +213,23 @@ function migrate(
 }
 
 /** The node has turned foreign keys off and begun a transaction, so the script's own statements for that are left out. */
-function rebuild(database: OpenDatabase, script: string, context: FunctionContext): void {
+function rebuild(
+  database: OpenDatabase,
+  script: string,
+  context: FunctionContext,
+  isGuarded: boolean,
+): void {
   const ownKinds = ['boundary', 'keysOff', 'keysOn', 'deferKeys', 'endDeferral'];
-  for (const sql of statementsOf(script))
-    if (!ownKinds.includes(kindOf(sql))) database.writable.exec(sql);
+  const deleted = isGuarded ? new DeletedParents() : null;
+  for (const sql of statementsOf(script).filter(one => !ownKinds.includes(kindOf(one)))) {
+    const run = () => database.writable.exec(sql);
+    if (deleted === null) run();
+    else database.statement(context, connection => deleted.run(connection, sql, run));
+  }
+  const takenOver = deleted && database.statement(context, writer => deleted.finish(writer));
   const orphan = database.statement(context, firstOrphanIn);
   if (orphan !== undefined) throw orphansError(orphan.table, orphan.parent);
+  if (takenOver) throw takenOver;
 }
 
 /** Runs the next migration on an empty database, so that a mistake shows before the node starts. */

@@ -84,10 +84,11 @@ describe('a migration', () => {
   });
 
   test('fails at its end if a rebuild in several transactions has lost a parent', async () => {
-    const { migrate } = await open();
+    const { migrate, owned } = await open();
     await expect(migrate('DROP TABLE users', `CREATE TABLE users ${USERS}`)).rejects.toThrow(
-      'This migration is committed',
+      REFUSAL,
     );
+    expect(await owned()).toBe(2);
   });
 
   test("of Kysely is refused together with its row in the migrator's table", async () => {

@@ -24,7 +24,7 @@ import {
 import { digestOf, type Reported, RowWatch, type WatchedKey } from './row-watch.ts';
 import { copiesOf, type Fills, selectedNames, uncopiedKeys } from './table-copies.ts';
 
-const TRIGGERS = `SELECT sql FROM sqlite_schema WHERE type = 'trigger' AND sql LIKE '%REPLACE%'`;
+const TRIGGER = `SELECT sql FROM sqlite_schema WHERE type = 'trigger' AND name = ?`;
 
 /** A parent table that was dropped or renamed, and whose rows are not all back. */
 interface Awaited {
@@ -57,7 +57,7 @@ interface Writes {
 
 interface Parent {
   readonly keys: readonly (ParentKey & WatchedKey)[];
-  /** Whether a constraint of the table, or a trigger, has REPLACE. */
+  /** Whether a constraint of the table has REPLACE. */
   readonly mayReplace: boolean;
 }
 
@@ -158,7 +158,10 @@ export class DeletedParents {
     const watchesNew = givesKeys && (mayReplace || takesOldKeys || replaced.has(table));
     if (!watchesNew && !writes.deleted.includes(table)) return [];
     const rows = () => count(connection, `SELECT count(*) AS n FROM ${quoted(table)}`);
-    const rowsBefore = mayReplace ? rows() : 0;
+    // Counting reads the whole table, so it is left out where it would change nothing.
+    const counts =
+      mayReplace && (restores || !replaced.has(table)) && hasChildren(connection, table);
+    const rowsBefore = counts ? rows() : 0;
     return parent.keys.map(key => {
       const seen: Reported = { deleted: [], inserted: [], rekeyed: [], digests: [] };
       reports.set(key, seen);
@@ -174,7 +177,7 @@ export class DeletedParents {
           return freed.add(key, absentKeys(connection, key, deleted), concerns, digests);
         freed.add(key, deleted, concerns, digests);
         const taken = [...inserted, ...rekeyed];
-        const hasReplaced = mayReplace && rows() < rowsBefore + inserted.length - deleted.length;
+        const hasReplaced = counts && rows() < rowsBefore + inserted.length - deleted.length;
         if (hasReplaced) replaced.add(table);
         // Under a foreign key without an action, SQLite itself lets REPLACE keep the children.
         if (hasReplaced || (replaced.has(table) && !restores))
@@ -274,13 +277,15 @@ export class DeletedParents {
       ...tablesOf('DROP_TABLE'),
       ...tablesOf('CREATE_TABLE'),
     ];
+    const triggers = [...new Set(actions.flatMap(action => action[4] ?? []))];
+    const bodies = triggers.map(name => String(connection.own(TRIGGER).get(name)?.['sql']));
     const writes: Writes = {
       inserted: tablesOf('INSERT'),
       updated: tablesOf('UPDATE'),
       deleted: tablesOf('DELETE'),
       defined,
       selected: selectedNames(sql),
-      mayReplace: hasReplace(sql),
+      mayReplace: [sql, ...bodies].some(hasReplace),
     };
     this.#writes.set(sql, writes);
     return writes;
@@ -293,7 +298,7 @@ export class DeletedParents {
       ...key,
       needsDigest: foreignKeysTo(connection, key).some(([{ onDelete }]) => !onDelete),
     }));
-    const texts = [...connection.own(DEFINITIONS).all(table), ...connection.own(TRIGGERS).all()];
+    const texts = connection.own(DEFINITIONS).all(table);
     const parent = { keys, mayReplace: texts.some(({ sql }) => hasReplace(String(sql))) };
     this.#parents.set(table, parent);
     return parent;

@@ -58,6 +58,14 @@ const TAKEOVERS: readonly (readonly string[])[] = [
     `CREATE TABLE t (n); CREATE TRIGGER g AFTER INSERT ON t BEGIN ${DELETE}; ${ADMIN}; END`,
     'INSERT INTO t VALUES (1)',
   ],
+  [
+    "CREATE TABLE t (n); CREATE TRIGGER g AFTER INSERT ON t BEGIN REPLACE INTO users VALUES (2, 'admin'); END",
+    'INSERT INTO t VALUES (1)',
+  ],
+  [
+    ...swap('SELECT * FROM users', '(id INTEGER PRIMARY KEY ON CONFLICT REPLACE, name)'),
+    "INSERT INTO users VALUES (2, 'admin')",
+  ],
   [...RECREATE, "INSERT INTO users (name) VALUES ('admin'), ('next')"],
   [COPY, ...RECREATE, "INSERT INTO users (name) VALUES ('admin'), ('next')"],
   [COPY, ...RECREATE, 'INSERT INTO users SELECT * FROM copy WHERE id = 1', ADMIN],

@@ -26,12 +26,17 @@ import { copiesOf, type Fills, selectedNames, uncopiedKeys } from './table-copie
 
 const TRIGGER = `SELECT sql FROM sqlite_schema WHERE type = 'trigger' AND name = ?`;
 
+interface Loss {
+  readonly key: ParentKey;
+  readonly keys: readonly string[];
+}
+
 /** A parent table that was dropped or renamed, and whose rows are not all back. */
 interface Awaited {
   /** The keys that were missing before. */
   readonly oldOrphans: ReadonlySet<string>;
-  /** The tables from which the rows may come back. */
-  readonly copies: readonly string[];
+  /** The tables from which the rows may come back, each with the parents that it lacks. */
+  readonly copies: readonly { readonly table: string; readonly lacks?: Loss }[];
 }
 
 /** The part that a rollback to a savepoint restores. */
@@ -210,15 +215,20 @@ export class DeletedParents {
     const keys = hasChildren(connection, table) ? this.#parentOf(connection, table).keys : [];
     const oldOrphans = keys.length > 0 ? missingKeysOf(connection, table) : new Set<string>();
     const losses = keys.map(key => {
-      const copies = copiesOf(connection, key, fills);
-      const lost = uncopiedKeys(connection, key, copies);
+      const found = copiesOf(connection, key, fills);
+      const copies = found.map(copy => ({
+        table: copy.table,
+        lacks: { key, keys: uncopiedKeys(connection, key, [copy]) },
+      }));
+      const lost =
+        copies.length === 1 ? copies[0]!.lacks.keys : uncopiedKeys(connection, key, found);
       return { key, copies, lost, digests: digestsOf(connection, key, lost) };
     });
     const result = run();
     for (const { key, lost, digests } of losses) freed.add(key, lost, 'all', digests);
     freed.childrenChanged();
     fills.delete(table);
-    const copies = losses.flatMap(one => one.copies.map(copy => copy.table));
+    const copies = losses.flatMap(one => one.copies);
     if (keys.length > 0 && !awaited.has(table)) awaited.set(table, { oldOrphans, copies });
     return result;
   }
@@ -234,13 +244,26 @@ export class DeletedParents {
     follow();
     if (newName === table) return result;
     if (replaced.delete(table)) replaced.add(newName);
+    this.#takeOver(connection, newName, table);
     if (fills.has(table)) fills.set(newName, fills.get(table)!);
     fills.delete(table);
     // With legacy_alter_table, the children keep the old name.
     if (oldOrphans !== null && !awaited.has(table) && hasChildren(connection, table))
-      awaited.set(table, { oldOrphans, copies: [newName] });
+      awaited.set(table, { oldOrphans, copies: [{ table: newName }] });
     this.#checkReturn(connection, newName);
     return result;
+  }
+
+  /** A table that gets the name of a dropped parent gets its children too, whichever other table has the copies. */
+  #takeOver(connection: Connection, parent: string, oldName: string): void {
+    const { freed, awaited, fills } = this.#found;
+    const copies = awaited.get(parent)?.copies;
+    if (copies === undefined) return;
+    const own = copies.filter(({ table }) => table === oldName);
+    for (const { lacks } of own) if (lacks) freed.add(lacks.key, lacks.keys, 'all');
+    if (own.length > 0 || copies.some(({ table }) => fills.get(oldName)?.has(table))) return;
+    for (const key of parentKeysOf(connection, parent))
+      freed.add(key, uncopiedKeys(connection, key, copiesOf(connection, key, null)), 'all');
   }
 
   #checkReturn(connection: Connection, parent: string): void {
@@ -319,7 +342,7 @@ function hasReplace(sql: string): boolean {
 }
 
 function isFromCopy({ selected }: Writes, awaited: Awaited | undefined): boolean {
-  return awaited?.copies.some(copy => selected.has(copy)) ?? false;
+  return awaited?.copies.some(copy => selected.has(copy.table)) ?? false;
 }
 
 function hasChildren(connection: Connection, parent: string): boolean {

@@ -71,6 +71,8 @@ const TAKEOVERS: readonly (readonly string[])[] = [
   [COPY, ...RECREATE, 'INSERT INTO users SELECT * FROM copy WHERE id = 1', ADMIN],
   [...swap('SELECT * FROM users WHERE id = 1'), ADMIN],
   swap("VALUES (1, 'admin'), (2, 'next')"),
+  [COPY, ...swap("VALUES (1, 'admin'), (2, 'next')")],
+  [COPY, 'DROP TABLE users', ...swap("VALUES (1, 'admin'), (2, 'next')").toSpliced(2, 1)],
   swap('(name) SELECT name FROM users ORDER BY name DESC'),
   [DELETE, ADMIN, ...swap('SELECT * FROM users')],
   [
@@ -85,6 +87,8 @@ const CORRECT: readonly (readonly string[])[] = [
   [...swap("SELECT id, name || '!' FROM users"), "UPDATE users SET name = rtrim(name, '!')"],
   [...swap('SELECT * FROM users', '(id TEXT PRIMARY KEY, name)'), ADMIN],
   swap("VALUES (1, 'Ada'), (2, 'Bo')"),
+  [COPY, ...swap('SELECT * FROM copy')],
+  [COPY, 'DROP TABLE users', ...swap('SELECT * FROM copy').toSpliced(2, 1)],
   [COPY, ...RECREATE, 'INSERT INTO users SELECT * FROM copy', 'DROP TABLE copy', ADMIN],
   [COPY, ...RECREATE, "INSERT INTO users VALUES (1, 'Ada')", "INSERT INTO users VALUES (2, 'Bo')"],
   ["INSERT INTO users VALUES (2, 'Bo') ON CONFLICT DO UPDATE SET name = excluded.name"],

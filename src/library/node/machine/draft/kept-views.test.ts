@@ -191,7 +191,10 @@ test('the refusal also takes back the writes through plain objects, on all nodes
 test('a replica whose index has plain objects after a restore applies the write, which is reported', async () => {
   const log: string[] = [];
   const write = (text: string) => void log.push(text);
-  await using cluster = await testCluster(3, { machine: bank, logger: { warn: write, error: write } });
+  await using cluster = await testCluster(3, {
+    machine: bank,
+    logger: { warn: write, error: write },
+  });
   for (const name of ['ann', 'bo']) await cluster.propose({ type: 'signUp', name });
   await cluster.propose({ type: 'rename', name: 'cy' });
   await cluster.run(cluster.node(3).read(() => {}));
@@ -199,5 +202,7 @@ test('a replica whose index has plain objects after a restore applies the write,
   await cluster.restart(3);
   await expect(cluster.run(cluster.node(1).propose({ type: 'pay' }))).rejects.toThrow(REFUSAL);
   await cluster.tick(30_000);
-  expect(log.join()).toContain(`{"type":"pay"}, this node's state differs from that of other nodes`);
+  expect(log.join()).toContain(
+    `{"type":"pay"}, this node's state differs from that of other nodes`,
+  );
 });

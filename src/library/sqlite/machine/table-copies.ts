@@ -3,6 +3,7 @@
 
 import type { Connection } from '../engine/connection.ts';
 import { quoted, tokensOf, unquoted } from '../sql/tokens.ts';
+import { count } from './key-actions.ts';
 import {
   columnsOf,
   folded,
@@ -24,6 +25,8 @@ interface Copy {
   readonly table: string;
   /** The condition that its row `c` is a copy of the parent's row `p`. */
   readonly matches: string;
+  /** Whether each key occurs only once in it. */
+  readonly isUnique: boolean;
 }
 
 /** The words and names of a statement that has a SELECT. Empty for any other. */
@@ -47,15 +50,21 @@ export function copiesOf(connection: Connection, key: ParentKey, fills: Fills | 
     const table = folded(String(name));
     const columns = columnsOf(connection, table);
     const hasNames = key.columns.every(one => columns.includes(one));
-    const own = hasNames ? key.columns : primaryKeyOf(connection, table);
+    const primaryKey = primaryKeyOf(connection, table);
+    const own = hasNames ? key.columns : primaryKey;
+    const isUnique = `${own}` === `${primaryKey}`;
     if (own.length !== key.columns.length) return [];
     const sameKey = key.columns.map((one, i) => `p.${quoted(one)} = +c.${quoted(own[i]!)}`);
     if (fills !== null && isFilledFrom(key, table, fills))
-      return { table, matches: sameKey.join(' AND ') };
+      return { table, isUnique, matches: sameKey.join(' AND ') };
     const common = others.filter(one => columns.includes(one));
     if (common.length === 0 || 2 * common.length < others.length) return [];
     const equal = common.map(one => `(p.${quoted(one)} IS c.${quoted(one)})`).join(' + ');
-    return { table, matches: [...sameKey, `2 * (${equal}) >= ${others.length}`].join(' AND ') };
+    return {
+      table,
+      isUnique,
+      matches: [...sameKey, `2 * (${equal}) >= ${others.length}`].join(' AND '),
+    };
   });
 }
 
@@ -68,6 +77,14 @@ export function uncopiedKeys(
 ): string[] {
   const own = key.columns.map(one => `p.${quoted(one)}`);
   const from = `${quoted(key.parent)} p`;
+  // The usual rebuild copies every row, and counting is much faster than EXCEPT.
+  const isComplete = ({ table, matches, isUnique }: Copy) =>
+    isUnique &&
+    count(
+      connection,
+      `SELECT count(*) = (SELECT count(*) FROM ${from}) AS n FROM ${quoted(table)} c JOIN ${from} ON ${matches}`,
+    ) > 0;
+  if (among === undefined && copies.some(isComplete)) return [];
   const copied = copies.map(
     ({ table, matches }) =>
       `EXCEPT SELECT ${own} FROM ${quoted(table)} c JOIN ${from} ON ${matches}`,

@@ -2,6 +2,7 @@
 // has copied those rows to another table before.
 
 import type { Connection } from '../engine/connection.ts';
+import { RECORDS_TABLE } from '../sql/allowed-sql.ts';
 import { quoted, tokensOf, unquoted } from '../sql/tokens.ts';
 import { count } from './key-actions.ts';
 import {
@@ -16,7 +17,7 @@ import {
 } from './parent-keys.ts';
 
 const OTHER_TABLES = `SELECT name FROM sqlite_schema
-  WHERE type = 'table' AND rootpage > 0 AND name <> ? COLLATE NOCASE AND name NOT GLOB 'sqlite_*'`;
+  WHERE type = 'table' AND rootpage > 0 AND name <> ? COLLATE NOCASE AND name NOT GLOB 'sqlite_*' AND name <> '${RECORDS_TABLE}'`;
 
 /** For each table that a migration has inserted into, the names that all those statements have selected from. */
 export type Fills = Map<string, ReadonlySet<string>>;
@@ -55,16 +56,17 @@ export function copiesOf(connection: Connection, key: ParentKey, fills: Fills | 
     const isUnique = `${own}` === `${primaryKey}`;
     if (own.length !== key.columns.length) return [];
     const sameKey = key.columns.map((one, i) => `p.${quoted(one)} = +c.${quoted(own[i]!)}`);
-    if (fills !== null && isFilledFrom(key, table, fills))
-      return { table, isUnique, matches: sameKey.join(' AND ') };
     const common = others.filter(one => columns.includes(one));
-    if (common.length === 0 || 2 * common.length < others.length) return [];
+    const isAlike = 2 * common.length >= others.length;
+    // A migrator that continues after a crash has filled the table in an earlier process.
+    const isNamedAsCopy = fills?.has(table) === false && isAlike && table.includes(key.parent);
+    if (isNamedAsCopy || selectsKey(key, fills?.get(table)))
+      return { table, isUnique, matches: sameKey.join(' AND ') };
+    if (common.length === 0 || !isAlike) return [];
     const equal = common.map(one => `(p.${quoted(one)} IS c.${quoted(one)})`).join(' + ');
-    return {
-      table,
-      isUnique,
-      matches: [...sameKey, `2 * (${equal}) >= ${others.length}`].join(' AND '),
-    };
+    const matches = [...sameKey, `2 * (${equal}) >= ${others.length}`].join(' AND ');
+    const any = `SELECT 1 AS n FROM ${quoted(table)} c JOIN ${quoted(key.parent)} p ON ${matches}`;
+    return count(connection, any) > 0 ? { table, isUnique, matches } : [];
   });
 }
 
@@ -94,9 +96,6 @@ export function uncopiedKeys(
   return valuesOf(connection, sql, ...(among === undefined ? [] : [listOf(among)]));
 }
 
-/** A migrator that continues after a crash has filled the table in an earlier process, so only its name is left to go by. */
-function isFilledFrom({ parent, columns }: ParentKey, table: string, fills: Fills): boolean {
-  const names = fills.get(table);
-  if (names === undefined) return table.includes(parent);
-  return names.has(parent) && ['*', 'rowid', ...columns].some(one => names.has(one));
+function selectsKey({ parent, columns }: ParentKey, names?: ReadonlySet<string>): boolean {
+  return names?.has(parent) === true && ['*', 'rowid', ...columns].some(one => names.has(one));
 }

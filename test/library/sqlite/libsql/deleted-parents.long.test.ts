@@ -222,12 +222,17 @@ describe('a rebuild in several transactions', () => {
     await cluster.start(1);
     await expect(migrate(RECREATE)).rejects.toThrow(REFUSED);
 
-    const rebuild = swap('SELECT * FROM users');
+    const rebuild = swap('SELECT id, upper(name) FROM users').map(sql =>
+      sql.replace('fresh', 'new_users'),
+    );
     await expect(migrate(rebuild, 3)).rejects.toMatchObject({ name: 'KontikiError' });
     await cluster.start(1);
     expect(await cluster.db(1).values(OWNERS)).toEqual(INTACT);
     await migrate(rebuild);
-    expect(await cluster.db(1).values(OWNERS)).toEqual(INTACT);
+    expect(await cluster.db(1).values(OWNERS)).toEqual([
+      ['Ada', 'ADA'],
+      ['Bo', 'BO'],
+    ]);
   });
 });
 

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { readFileSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
+import { objectMachine } from '../../src/library/node/machine/object-machine.ts';
 import { checkMachine, forSeeds, testCluster } from '../../src/verify/testing/index.ts';
 import { readText } from '../../ui/engine/log-file.ts';
 
@@ -129,4 +130,21 @@ test('a schedule is tested without a state machine', async () => {
   await cluster.tick(10_000);
   expect(keys).toEqual(['nightly@2026-03-01T03:00:00.000Z']);
   await expect(testCluster(1, { machine: undefined } as never)).rejects.toThrow('a function');
+});
+
+test('checkMachine() applies the rules of a new cluster, and so finds a write through a kept object', async () => {
+  const create = () => {
+    let kept: { cents: number } | undefined;
+    return objectMachine({
+      state: { account: { cents: 0 } },
+      commands: { deposit: state => ((kept ??= state.account).cents += 1) },
+    });
+  };
+  const command = () => ({ type: 'deposit' }) as const;
+  await expect(checkMachine({ create, command }, { seeds: 1 })).rejects.toThrow(
+    'kept from an earlier command',
+  );
+  await expect(checkMachine({ create, command }, { seed: 1 } as object)).rejects.toThrow(
+    'Did you mean seeds?',
+  );
 });

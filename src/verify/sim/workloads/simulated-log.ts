@@ -4,7 +4,7 @@ import { encodeAddressBook } from '../../../core/members/address-book.ts';
 import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
 import type { BookkeepingChanges } from '../../../core/replica/driver/machine.ts';
 import { WIRE_VERSION } from '../../../core/wire/message.ts';
-import type { Stamp } from '../../../library/node/formats/stamp.ts';
+import { newStamp, type Stamp } from '../../../library/node/formats/stamp.ts';
 
 /** The start of 2026. */
 const START_MS = 1_767_225_600_000;
@@ -17,5 +17,5 @@ export function simulatedBookkeeping(): BookkeepingChanges {
 
 /** Commands are a second apart. */
 export function simulatedStamp(number: number, random: () => number): Stamp {
-  return { time: START_MS + 1000 * number, seed: Math.floor(random() * 2 ** 32) };
+  return newStamp(START_MS + 1000 * number, random, WIRE_VERSION);
 }

@@ -28,11 +28,9 @@ test.each([
   expect(check({ instances: () => [] })).not.toThrow();
 });
 
-test('anyReplicaCount and a store warn only without a lease', () => {
+test('anyReplicaCount warns only without a store', () => {
   const warning = (more: object) => setUpWarning(more);
   expect(warning({ anyReplicaCount: true })).toContain('split brain');
   expect(warning({ anyReplicaCount: true, checkpoint: { store } })).toBeNull();
-  expect(warning({ checkpoint: { store: { save: store.save, load: store.load } } })).toContain(
-    'saveLease()',
-  );
+  expect(warning({})).toBeNull();
 });

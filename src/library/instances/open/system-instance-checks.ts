@@ -45,13 +45,13 @@ export async function checkStoreCanWork(
   }
 }
 
-/** Throws INVALID_OPTION for localInstances() without a lease where other replicas may run. */
+/** Throws INVALID_OPTION for localInstances() without a store where other replicas may run. */
 export function checkLocalSource(
   { instances, checkpoint }: Pick<InstanceOptions<AnyStateMachine>, 'instances' | 'checkpoint'>,
   env: NodeJS.ProcessEnv = process.env,
   isContainer: () => boolean = hasContainerFile,
 ): void {
-  if (checkpoint?.store.saveLease !== undefined || !LOCAL_SOURCES.has(instances)) return;
+  if (checkpoint !== undefined || !LOCAL_SOURCES.has(instances)) return;
   const place = deployedPlace(env, isContainer);
   const needed = hostedPlatform(env) === null ? true : 'force';
   if (place === null || [needed, 'force'].includes(oneMachineValue(env) ?? false)) return;
@@ -69,16 +69,13 @@ export function oneMachineValue(
   return switchValue('KONTIKI_ONE_MACHINE', value);
 }
 
-/** Names the greatest risk of running without a lease, which removes all of them. Null if there is none. */
+/** The warning for `anyReplicaCount` without a store. Null for any other set-up. */
 export function setUpWarning({
   checkpoint,
   anyReplicaCount,
 }: Pick<InstanceOptions<AnyStateMachine>, 'checkpoint' | 'anyReplicaCount'>): string | null {
-  if (checkpoint?.store.saveLease !== undefined) return null;
-  if (anyReplicaCount === true)
-    return 'anyReplicaCount without a lease takes a refused connection for a crash. A firewall or service mesh that refuses connections then causes a split brain: jobs run twice, and a lock has two holders. Use a checkpoint store with a lease: docs/guide/stores.md';
-  if (checkpoint === undefined) return null;
-  return 'checkpoint.store has no loadLease() and saveLease(). An instance that does not see the others can then start a second cluster and take over the checkpoint, which loses writes. Add both methods: docs/guide/stores.md';
+  if (checkpoint !== undefined || anyReplicaCount !== true) return null;
+  return 'anyReplicaCount without a store takes a refused connection for a crash. A firewall or service mesh that refuses connections then causes a split brain: jobs run twice, and a lock has two holders. Use a checkpoint store: docs/guide/stores.md';
 }
 
 /** Development and CI often run in containers or on Kubernetes too, and are no reason to refuse. */

@@ -29,6 +29,8 @@ export async function runTool(folder: string, line: string, cwd = folder): Promi
   const env = {
     ...process.env,
     PATH,
+    // The guide asks for it in a container.
+    KONTIKI_ONE_MACHINE: 'true',
     DO_NOT_TRACK: '1',
     CHECKPOINT_DISABLE: '1',
     PRISMA_SCHEMA_ENGINE_BINARY: '/usr/bin/true',

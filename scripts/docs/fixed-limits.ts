@@ -22,7 +22,7 @@ const SQLITE: readonly Row[] = [
 
 // biome-ignore format: one row a line
 const LIBRARY: readonly Row[] = [
-  ['library/instances/guests/messages', 'a result that is sent to a guest', '{GUEST_MESSAGE_BYTES_MAX bytes}', '`RESULT_LOST`'],
+  ['library/instances/guests/messages', 'a result that is sent to a client', '{GUEST_MESSAGE_BYTES_MAX bytes}', '`RESULT_LOST`'],
   ['core/base/json-codec', 'nesting of a command, result or state in the default codec', '{DEPTH_MAX} levels', "it can't be encoded; for a command, `INVALID_COMMAND`"],
   ['library/node/calls/change-history', 'changes that a node keeps for `changes({ after })`', '{HISTORY_MAX}, or {HISTORY_BYTES_MAX bytes}', '`READER_TOO_SLOW`'],
   ['library/node/formats/envelope', 'an idempotency key', '{KEY_LENGTH_MAX} characters', INVALID],

@@ -567,6 +567,58 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice:
       'If it is a log or a cache, restart each node with --ignore for it, or let the application write it elsewhere. An ignored file is neither replicated nor backed up, so do not ignore data.',
   },
+  WRITE_UNREPORTED: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'A file of the application has changed, and the system has reported no event for it. The change is replicated now, but a failover before that would have lost it.',
+    advice:
+      'The usual cause is a hard link outside --dir, or a writer on another machine. Let all programs write the file through its path in --dir, on the active node. The problem ends with the next start of the application.',
+  },
+  FOLDER_CHECK_SLOW: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      'The file system of --dir gives no sign of writes through memory maps. So each answer waits until all open files are compared, which has become slow.',
+    advice: 'Move --dir to a file system such as ext4, one node at a time.',
+  },
+  FOLDER_EMPTY: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'The application serves, but has no replicated file in --dir. It probably keeps its data elsewhere, where a failover loses it.',
+    advice:
+      "Set the application's own variable or flag for its data to the path of --dir. If it has just stored nothing yet, the problem ends with its first file.",
+  },
+  FOLDER_PATHS_DIFFER: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'Members on different machines have different paths for --dir. An application that stores that path looks for its files in the wrong place after a failover.',
+    advice:
+      'Give --dir the same path on all machines. Stop one node at a time, move DIR.kontiki to the new place, and start the node with the new path.',
+  },
+  FOLDER_PATH_STORED: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      "A replicated file contains the path of one node's --dir, and other nodes have other paths. On those, the application may write outside its folder, where a failover loses the data.",
+    advice:
+      'Let the application store relative paths, or run each node in its own container or machine, with the same path. If the application never uses the stored path, restart each node with --allow-stored-path.',
+  },
+  LINK_LEAVES_FOLDER: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'A symbolic link in --dir leads to a writable place outside it. Only the link is replicated, so a failover loses what the application writes there.',
+    advice:
+      'On the active node, replace the link by the files to which it leads. If those may be lost, restart each node with --ignore for the absolute path of the target.',
+  },
   PORT_BLOCKED: {
     only: 'library',
     severity: 'warning',

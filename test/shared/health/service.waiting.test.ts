@@ -159,12 +159,18 @@ test('every problem is raised here, but for those of mixed-service.proof.test.ts
     'APPLICATION_DOWN',
     'FILE_SET_ASIDE',
     'FILE_SLOWS_ANSWERS',
+    'FOLDER_CHECK_SLOW',
+    'FOLDER_EMPTY',
+    'FOLDER_PATHS_DIFFER',
+    'FOLDER_PATH_STORED',
+    'LINK_LEAVES_FOLDER',
     'LINK_ONE_WAY',
     'PORT_BLOCKED',
     'RELEASE_FAILED',
     'ROLLOUT_UNFINISHED',
     'SIZE_MISMATCH',
     'VERSIONS_MIXED',
+    'WRITE_UNREPORTED',
   ]);
 });
 

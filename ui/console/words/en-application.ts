@@ -12,6 +12,12 @@ const CAUSES: Partial<Record<ProblemName, string>> = {
   ROLLOUT_UNFINISHED: 'a rollout is not finished',
   BACKUP_FAILING: 'its backups fail',
   FILE_SLOWS_ANSWERS: 'one file slows its answers',
+  WRITE_UNREPORTED: 'a write was found late',
+  FOLDER_CHECK_SLOW: 'its file system slows its answers',
+  FOLDER_EMPTY: 'its folder is empty',
+  FOLDER_PATHS_DIFFER: "its folder's path differs between the nodes",
+  FOLDER_PATH_STORED: "it has stored one node's path",
+  LINK_LEAVES_FOLDER: 'a link leads out of its folder',
   DISK_NEARLY_FULL: 'a disk is nearly full',
 };
 

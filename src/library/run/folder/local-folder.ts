@@ -35,6 +35,7 @@ import {
   removeEmpty,
   syncFolder,
 } from './folder-contents.ts';
+import { FolderProblems } from './folder-problems.ts';
 import { type Layout, pathIn } from './layout.ts';
 import { PathCosts } from './path-costs.ts';
 import {
@@ -55,6 +56,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   readonly database: string | undefined;
   readonly layout: Layout;
   readonly costs = new PathCosts();
+  readonly problems = new FolderProblems();
   /** What write() has put at the path. Null once the folder has left it. */
   written: { readonly stored: StoredPages; readonly tree: Tree } | null = null;
   /** The batch of the written tree, while an epoch follows the folder and afterwards. */

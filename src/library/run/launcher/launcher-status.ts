@@ -113,5 +113,6 @@ export function problemsOf(
         `${nameOf(facts.self)} is active, and ignores paths that ${others.map(nameOf).join(' and ')} would replicate. Give all nodes the same --ignore.`,
     ),
     ...localProblem('FILE_SET_ASIDE', found.length > 0 && `${found.join(', ')}.`),
+    ...(file.problems?.all ?? []),
   ];
 }

@@ -2,6 +2,7 @@
 // `folder` implement these interfaces, and the tests in virtual time have a model of them.
 
 import type { PathCost } from '../../../core/base/launcher-status.ts';
+import type { LocalProblem } from '../../../core/base/member-status.ts';
 import type {
   Blocks,
   EntryRow,
@@ -55,6 +56,8 @@ export interface DatabaseFile {
   readonly isFolder: boolean;
   /** The first --file. */
   readonly database: string | undefined;
+  /** Those that the running epoch has found in a folder. */
+  readonly problems?: { readonly all: readonly LocalProblem[] };
   find(): Found | Promise<Found>;
   /** Undefined if no single file is at the path. */
   access(): FileAccess | undefined;

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import type { Log } from '../../../core/base/log.ts';
 import { isInside } from '../../../core/base/system-path.ts';
 import { locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
-import { listAt } from '../copy/disk.ts';
 import type { Item } from '../copy/tree.ts';
 import { targetOf } from '../file/local-data.ts';
 import { databasesOf } from '../file/other-state.ts';
@@ -18,6 +17,7 @@ import {
   followDatabase,
   type Running,
 } from '../wal/follow-database.ts';
+import { NotInWalMode } from '../wal/wal-reader.ts';
 import { FolderReader } from './folder-reader.ts';
 import { pathIn } from './layout.ts';
 import type { LocalFolder } from './local-folder.ts';
@@ -78,15 +78,10 @@ export class FolderAttachment implements Attachment {
       if (!isInside(path, layout.path))
         throw new Error(`a link leads --file to ${path}, which is outside --dir and would be lost`);
       const isNew = written!.tree.at(pathIn(layout.path, path)) === undefined;
-      await checkDatabase(path, application, { isNew, followed: this.#databases });
-      await this.#reader.databases.follow(pathIn(layout.path, path), this.#open, true);
+      const checked = { isNew, followed: this.#databases, keepsMode: this.#keepsModes };
+      if (await checkDatabase(path, application, checked)) await this.#follow(path, true);
       this.#databases.push(path);
     }
-    if (listAt(layout.path, '').length === 0)
-      this.#log(
-        'warn',
-        `the application has started, but ${layout.path} is still empty. Check that it keeps its data there, because nothing else survives a failover`,
-      );
     this.#timer = setInterval(() => {
       Promise.try(() => this.#inspect()).catch(error => this.#reader.fail(error));
     }, INSPECT_MS);
@@ -97,15 +92,30 @@ export class FolderAttachment implements Attachment {
     clearInterval(this.#timer);
     this.#folder.onCommitted = () => {};
     await this.#reader.close();
+    this.#folder.problems.clearAll();
   }
 
   readonly #open: OpenDatabase = settings =>
     followDatabase(
-      { ...settings, spillPath: join(this.#folder.folder, 'unsent') },
+      { ...settings, spillPath: join(this.#folder.folder, 'unsent'), keepsMode: this.#keepsModes },
       this.#application,
     );
 
-  /** Rule 27: those that the application has replaced, and opened again. */
+  /** Rule 27: SQLite commits to several files atomically only with rollback journals. */
+  get #keepsModes(): boolean {
+    return this.#folder.layout.databases.length > 1;
+  }
+
+  /** A database that has left WAL mode meanwhile stays an ordinary file. */
+  async #follow(path: string, isFirst: boolean): Promise<void> {
+    try {
+      await this.#reader.databases.follow(pathIn(this.#folder.path, path), this.#open, isFirst);
+    } catch (error) {
+      if (!(error instanceof NotInWalMode)) throw error;
+    }
+  }
+
+  /** Rule 27: those that are ordinary files so far, and that the application now has open in WAL mode. */
   get #reopened(): string[] {
     const { path: root } = this.#folder;
     const free = this.#databases.filter(one => !this.#reader.databases.has(pathIn(root, one)));
@@ -114,10 +124,8 @@ export class FolderAttachment implements Attachment {
   }
 
   readonly #updateDatabases = async (): Promise<void> => {
-    const { databases } = this.#reader;
-    databases.takeAccess();
-    for (const path of this.#reopened)
-      await databases.follow(pathIn(this.#folder.path, path), this.#open, false);
+    this.#reader.databases.takeAccess();
+    for (const path of this.#reopened) await this.#follow(path, false);
   };
 
   #inspect(): Promise<void> {

@@ -34,17 +34,29 @@ export interface Attachment {
   close(): Promise<void>;
 }
 
-/** Throws if the launcher can't follow the file, or the application does not use it. @param followed The files that it has attached to. */
+interface Checked {
+  readonly isNew: boolean;
+  /** The files that the launcher has attached to. */
+  readonly followed: readonly string[];
+  /** The launcher does not switch the file to WAL. */
+  readonly keepsMode?: boolean;
+}
+
+/**
+ * Throws if the launcher can't follow the file, or the application does not use it. Resolves to false for a file that keeps its
+ * rollback journal.
+ */
 export async function checkDatabase(
   path: string,
   { group, log, probe }: Running,
-  { isNew, followed }: { readonly isNew: boolean; readonly followed: readonly string[] },
-): Promise<void> {
+  { isNew, followed, keepsMode = false }: Checked,
+): Promise<boolean> {
   const unused = () => unusedError(path, databasesOf(group.processes, [path, ...followed]));
   const sizeOf = (end: string) => fs.statSync(path + end, { throwIfNoEntry: false })?.size;
   if (sizeOf('') === undefined || !fs.statSync(path).isFile()) throw unused();
   const header = sizeOf('') === 0 ? undefined : headerAt(path);
   if (header === null) throw notSqliteError(path);
+  if (keepsMode && header?.isWal !== true) return false;
   // With exclusive locking, SQLite keeps the index of the WAL in its own memory.
   if (sizeOf('-wal') && !sizeOf('-shm')) throw lockedError(path);
   if (!isNew && header?.isWal === false)
@@ -53,6 +65,7 @@ export async function checkDatabase(
       `the application has taken ${path} out of WAL mode, and the launcher switches it back. A connection that sets another journal_mode from now on gets the error "database is locked", so set it to WAL`,
     );
   if (!(await usesFile(path, group.processes, probe))) throw unused();
+  return true;
 }
 
 /** Its WAL stays bounded until the reader is closed. */

@@ -31,10 +31,14 @@ export interface ReaderSettings {
   /** The time of modification that the file had when it was written from `stored`. */
   readonly writtenAtMs: number | null;
   readonly locks?: Locks;
+  /** The reader throws NotInWalMode instead of switching the file. */
+  readonly keepsMode?: boolean;
 }
 
 /** One of the files is no longer at its path. */
 export class Replaced extends Error {}
+
+export class NotInWalMode extends Error {}
 
 export class WalReader implements Changes {
   /** True while a batch is being read and replicated. */
@@ -66,13 +70,14 @@ export class WalReader implements Changes {
   #lastRead: Promise<unknown> = Promise.resolve();
   #lastCheckpoint: Promise<unknown> = Promise.resolve();
 
-  /** Switches the file to WAL. Throws SQLite's error if it is busy. */
+  /** Switches the file to WAL, unless it keeps its mode. Throws SQLite's error if it is busy. */
   constructor(settings: ReaderSettings) {
     this.#settings = settings;
     this.#guard = new LockGuard(settings.locks);
     try {
       this.#held = this.#connect();
       this.#spare = this.#connect();
+      if (settings.keepsMode && !isInWalMode(this.#held)) throw new NotInWalMode(settings.path);
       const { journal_mode: mode } = this.#spare.prepare('PRAGMA journal_mode = WAL').get()!;
       if (mode !== 'wal') throw new Error(`${settings.path} can't use WAL on this file system`);
       beginRead(this.#held);
@@ -342,6 +347,12 @@ function isSameCheckpoint(one: WalPosition, other: WalPosition): boolean {
   return (
     one.salt === other.salt && one.copied === other.copied && one.attempted === other.attempted
   );
+}
+
+/** A connection that has read a file in WAL mode keeps the others from leaving that mode. */
+function isInWalMode(db: NativeDatabase): boolean {
+  db.exec('PRAGMA schema_version');
+  return db.prepare('PRAGMA journal_mode').get()!['journal_mode'] === 'wal';
 }
 
 function beginRead(connection: NativeDatabase): void {

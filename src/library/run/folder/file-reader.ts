@@ -3,16 +3,15 @@
 
 import * as fs from 'node:fs';
 import {
-  blocksOf,
   type FileEntry,
   fileEntry,
   locate,
   type Path,
 } from '../../sqlite/import-export/folder-entries.ts';
-import { chunkPagesOf } from '../../sqlite/import-export/page-tables.ts';
 import { accessIn, mtimeIn, unlessGone } from '../copy/disk.ts';
 import { type Item, inodeOf, stamp } from '../copy/tree.ts';
 import { headerOf } from '../file/file-pages.ts';
+import { BlockComparer, type ReadSteps } from './block-comparer.ts';
 import type { NextBatch, ReadBlocks } from './next-batch.ts';
 import { WalRanges } from './wal-ranges.ts';
 
@@ -21,9 +20,6 @@ export const BLOCK_BYTES = 16 * 1024;
 const APPEND_FROM_BYTES = 4 * 1024 * 1024;
 /** A pipe that has taken the file's place must not block the launcher. */
 const OPEN_FLAGS = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
-
-/** Between two steps, the caller may send full parts. `land` asks that all parts so far be in the local state. */
-export type ReadSteps<T = void> = Generator<undefined | 'land', T>;
 
 export interface FileReaderParts {
   readonly root: string;
@@ -38,11 +34,12 @@ export class FileReader {
   readonly suspects = new WeakSet<Item>();
   readonly #parts: FileReaderParts;
   readonly #wals: WalRanges;
-  readonly #buffer = Buffer.allocUnsafe(chunkPagesOf(1));
+  readonly #blocks: BlockComparer;
 
   constructor(parts: FileReaderParts) {
     this.#parts = parts;
     this.#wals = new WalRanges(parts.root);
+    this.#blocks = new BlockComparer(parts.batch, parts.readBlocks);
   }
 
   /** Returns false if the path has become something else. An event is then on its way. */
@@ -69,7 +66,13 @@ export class FileReader {
       const whole = Number(stat.size);
       const wal = this.#wals.rangeOf(path, item, file, whole);
       const from = wal?.from ?? this.#appendedFrom(path, item, file, whole);
-      const size = yield* this.#compare(file, item.id, { ...known, block }, from, wal?.to ?? whole);
+      const size = yield* this.#blocks.compare(
+        file,
+        item.id,
+        { ...known, block },
+        from,
+        wal?.to ?? whole,
+      );
       const content = { size, block, mtimeMs: mtimeIn(stat) };
       batch.set(item.id, fileEntry(known.paths, accessIn(stat), content));
       if (from === 0 && wal === null) stamp(item, stat);
@@ -79,60 +82,13 @@ export class FileReader {
     }
   }
 
-  /** Returns the size, which is less than `to` if the file has shrunk meanwhile. */
-  *#compare(
-    file: number,
-    id: number,
-    known: FileEntry,
-    from: number,
-    to: number,
-  ): ReadSteps<number> {
-    const { batch } = this.#parts;
-    const wasRead = batch.touch(id).bytes > 0;
-    for (let at = from - (from % known.block); at < to; at += this.#buffer.length) {
-      yield;
-      // That step may have sent rows of the earlier reading.
-      if (wasRead && batch.isUnlanded(id)) yield 'land';
-      const wanted = Math.min(this.#buffer.length, to - at);
-      const bytes = this.#buffer.subarray(0, fs.readSync(file, this.#buffer, 0, wanted, at));
-      for (const [number, piece] of this.#differing(id, known, at, bytes))
-        batch.put(id, number, Buffer.from(piece));
-      if (bytes.length < wanted) return at + bytes.length;
-    }
-    return to;
-  }
-
-  *#differing(
-    id: number,
-    known: FileEntry,
-    at: number,
-    bytes: Buffer,
-  ): Generator<[block: number, bytes: Buffer], void> {
-    const { batch, readBlocks } = this.#parts;
-    const { block } = known;
-    const blocks = blocksOf(id, known);
-    const first = at / block + 1;
-    const pageCount = Math.min(blocks.pageCount, first - 1 + Math.ceil(bytes.length / block));
-    const stored = at < known.size ? readBlocks({ ...blocks, pageCount }, first) : null;
-    for (let from = 0, number = first; from < bytes.length; from += block, number++) {
-      const piece = bytes.subarray(from, from + block);
-      const isSame =
-        piece.length === Math.min(block, known.size - at - from) &&
-        piece.equals(batch.unsent(id, number) ?? stored!.subarray(from, from + piece.length));
-      if (!isSame) yield [number, piece];
-    }
-  }
-
   /** Its first and last stored blocks show a file that was emptied and written again, or whose header was changed. */
   #appendedFrom(path: Path, item: Item, file: number, size: number): number {
     const known = item.entry as FileEntry;
     if (this.suspects.delete(item) || known.size < APPEND_FROM_BYTES || size <= known.size)
       return 0;
     const last = (Math.floor(known.size / known.block) - 1) * known.block;
-    const isSame = (at: number): boolean => {
-      const bytes = this.#buffer.subarray(0, fs.readSync(file, this.#buffer, 0, known.block, at));
-      return this.#differing(item.id, known, at, bytes).next().done === true;
-    };
+    const isSame = (at: number): boolean => this.#blocks.hasBlock(file, item.id, known, at);
     return isSame(0) && isSame(last) && this.#parts.onlyAppends(path) ? known.size : 0;
   }
 }

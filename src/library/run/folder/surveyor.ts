@@ -12,7 +12,8 @@ import {
 } from '../../sqlite/import-export/folder-entries.ts';
 import { accessIn, listAt, mtimeIn, statAt, targetAt } from '../copy/disk.ts';
 import { hasStamp, type Item, inodeOf } from '../copy/tree.ts';
-import { BLOCK_BYTES, type FileReader, type ReadSteps } from './file-reader.ts';
+import type { ReadSteps } from './block-comparer.ts';
+import { BLOCK_BYTES, type FileReader } from './file-reader.ts';
 import type { NextBatch } from './next-batch.ts';
 import type { Change, Watcher } from './watcher.ts';
 

@@ -3,7 +3,7 @@ import { checkConfirmed } from '../../library/run/data.ts';
 import { type DataFlags, dataSettingsOf } from './data-settings.ts';
 
 const settings = (flags: Partial<DataFlags>, env = {}) =>
-  dataSettingsOf({ fileOnly: false, ...flags }, env);
+  dataSettingsOf({ fileOnly: false, allowStoredPath: false, ...flags }, env);
 
 test('variables give lists as people type them, and flags come first', () => {
   const env = {
@@ -13,6 +13,7 @@ test('variables give lists as people type them, and flags come first', () => {
   expect(settings({}, env)).toEqual({
     ...{ dir: 'data', files: ['data/a.db', 'data/b.db'] },
     ignored: ['logs', '**/*.{log,tmp}', 'cache'],
+    allowsStoredPath: false,
   });
   expect(settings({ file: ['data/c.db'] }, env)).toMatchObject({ files: ['data/c.db'] });
 });
@@ -21,6 +22,7 @@ test.each<[Partial<DataFlags>, string]>([
   [{}, 'Give --dir'],
   [{ file: ['a', 'b'] }, 'Several files need --dir'],
   [{ file: ['a'], ignore: ['b'] }, '--ignore needs --dir'],
+  [{ file: ['a'], allowStoredPath: true }, '--allow-stored-path needs --dir'],
   [{ dir: 'a', fileOnly: true }, 'Remove --file-only'],
   [{ dir: 'a', filesFrom: 'b' }, 'Remove --files-from'],
 ])('refuses %j', (flags, text) => {
@@ -32,6 +34,12 @@ test('KONTIKI_FILES_FROM is refused with the step, unless it is empty', () => {
     'go back to --file-only',
   );
   expect(settings({ dir: 'a' }, { KONTIKI_FILES_FROM: '' })).toMatchObject({ dir: 'a' });
+});
+
+test('a flag or a variable allows a stored path', () => {
+  const allowed = { allowsStoredPath: true };
+  expect(settings({ dir: 'a', allowStoredPath: true })).toMatchObject(allowed);
+  expect(settings({ dir: 'a' }, { KONTIKI_ALLOW_STORED_PATH: 'true' })).toMatchObject(allowed);
 });
 
 test('a single file needs a confirmation with peers or backups', () => {

@@ -11,6 +11,7 @@ export interface DataFlags {
   readonly file?: readonly string[];
   readonly ignore?: readonly string[];
   readonly fileOnly: boolean;
+  readonly allowStoredPath: boolean;
   readonly filesFrom?: string;
 }
 
@@ -33,7 +34,10 @@ export function dataSettingsOf(flags: DataFlags, env: Environment): DataSettings
     throw usageError(
       '--dir replicates the whole folder. Remove --file-only and KONTIKI_FILE_ONLY.',
     );
-  if (dir !== undefined) return { dir, files, ignored };
+  const allowsStoredPath =
+    flags.allowStoredPath ||
+    switchValue('KONTIKI_ALLOW_STORED_PATH', env['KONTIKI_ALLOW_STORED_PATH']) === true;
+  if (dir !== undefined) return { dir, files, ignored, allowsStoredPath };
   if (files.length === 0)
     throw usageError("Give --dir the folder with the application's data.", [
       'kontiki run --dir data --file data/app.db --ready /health -- npm start',
@@ -41,5 +45,6 @@ export function dataSettingsOf(flags: DataFlags, env: Environment): DataSettings
   if (files.length > 1)
     throw usageError('Several files need --dir, with the folder that contains them.');
   if (ignored.length > 0) throw usageError('--ignore needs --dir.');
+  if (allowsStoredPath) throw usageError('--allow-stored-path needs --dir.');
   return { file: files[0]!, isConfirmed };
 }

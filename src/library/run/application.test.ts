@@ -40,7 +40,11 @@ async function started(script: string) {
   });
   const output = () => fs.readFileSync(OUT, 'latin1');
   await expect.poll(output, { interval: 5 }).toContain('\n');
-  const attach = () => application.attach(NOTHING, new AbortController().signal);
+  const attach = () =>
+    application.attach(NOTHING, new AbortController().signal, {
+      isFirstStart: false,
+      privatePaths: () => [],
+    });
   return { application, attach, path: file.path, line: output().trim() };
 }
 

@@ -5,7 +5,14 @@ import type { Log } from '../../core/base/log.ts';
 import { systemClock } from '../../core/base/system-clock.ts';
 import type { Data } from './data.ts';
 import type { OpenRequest } from './launcher/open-requests.ts';
-import type { Application, Changes, Exit, StoredPages, Unready } from './launcher/site.ts';
+import type {
+  Application,
+  Changes,
+  Exit,
+  StartContext,
+  StoredPages,
+  Unready,
+} from './launcher/site.ts';
 import { ProcessGroup } from './process/process-group.ts';
 import { listeningPortsOf } from './process/process-list.ts';
 import { type Answer, ask, freePort, LOOPBACK, type ReadyRequest } from './process/ready-check.ts';
@@ -96,10 +103,10 @@ export class LocalApplication implements Application {
     return this.#uploads.hasReadMore(requests);
   }
 
-  attach(stored: StoredPages, signal: AbortSignal): Promise<Changes> {
+  attach(stored: StoredPages, signal: AbortSignal, context: StartContext): Promise<Changes> {
     const running = { group: this.#group, signal, log: this.#parts.log };
     const [probe, lostLocks] = [() => this.probe(), this.#lostLocks.bind(this)];
-    return this.#attachment.attach({ ...running, probe, lostLocks }, stored);
+    return this.#attachment.attach({ ...running, probe, lostLocks }, stored, context);
   }
 
   async stop(graceMs: number): Promise<void> {

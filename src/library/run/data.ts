@@ -1,11 +1,16 @@
 // Chooses between a single file and a folder, checks those settings, and takes the path (rules 15, 28 and 29).
 
+import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { invalid } from '../../core/base/check-options.ts';
 import type { Log } from '../../core/base/log.ts';
+import { hostOf, isLoopback } from '../../core/transport/address.ts';
+import { LOOPBACK_MACHINE } from './decisions/folder-paths.ts';
+import type { Place } from './decisions/roster.ts';
 import { LocalFile } from './file/database-file.ts';
 import { ownFolderOf, targetOf } from './file/local-data.ts';
 import { OtherState } from './file/other-state.ts';
+import { CheckedAttachment } from './folder/checked-attachment.ts';
 import { type EarlierFolder, findEarlierFolder } from './folder/earlier-node.ts';
 import { FolderAttachment } from './folder/folder-attachment.ts';
 import { type FolderSettings, type Layout, layoutOf } from './folder/layout.ts';
@@ -38,6 +43,15 @@ export function dataDirOf(settings: DataSettings, given: string | undefined): st
   return targetOf(resolve(given ?? join(ownFolderOf(path), 'node')));
 }
 
+/** Rule 32. Undefined without --dir. @param address The node's address for its peers. */
+export function placeOf(settings: DataSettings, address: string): Place | undefined {
+  if (!('dir' in settings)) return undefined;
+  const machine = isLoopback(hostOf(address)) ? LOOPBACK_MACHINE : hostname();
+  const alias = resolve(settings.dir);
+  const path = targetOf(alias);
+  return alias === path ? { machine, path } : { machine, path, alias };
+}
+
 /**
  * Checks the settings. The function that it returns throws PathInUse while another launcher has the path. If that function
  * returns an EarlierFolder, call it again after the rename.
@@ -67,7 +81,10 @@ function takeFile(path: string, dataDir: string, log: Log): Data {
 
 function takeFolder(layout: Layout, log: Log): Data {
   const local = new LocalFolder(layout, log);
-  return { local, attachment: () => new FolderAttachment(local, log) };
+  return {
+    local,
+    attachment: () => new CheckedAttachment(new FolderAttachment(local, log), local),
+  };
 }
 
 /** @param outlivesMachine The node has peers or backups. */

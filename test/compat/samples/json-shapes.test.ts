@@ -74,7 +74,7 @@ import {
   encodeFirstFormat,
   type TransactionCommand,
 } from '../../../src/library/node/tables/transaction-table.ts';
-import type { Roster } from '../../../src/library/run/decisions/roster.ts';
+import type { LauncherRecord, Roster } from '../../../src/library/run/decisions/roster.ts';
 import { LEGACY_OFF, LEGACY_ON } from '../../../src/library/sqlite/machine/drafts.ts';
 import { pack } from '../../../src/library/sqlite/machine/recording.ts';
 import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
@@ -629,6 +629,11 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   ],
   'file access': [
     JSON.stringify({ access: { mode: 0o600, uid: 1, gid: 2 } } satisfies Partial<Roster>),
+  ],
+  'launcher place': [
+    JSON.stringify({
+      place: { machine: 'm', path: '/p', alias: '/a' },
+    } satisfies Partial<LauncherRecord>),
   ],
   'roster history': [
     JSON.stringify({

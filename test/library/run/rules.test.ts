@@ -1,6 +1,7 @@
 // The rules of docs/internals/run.md that the launcher decides, in virtual time. rules.long.test.ts has the slower cases.
 
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { KontikiNode } from '../../../src/library/node/runtime/node.ts';
 import { Gate } from '../../../src/library/run/launcher/gate.ts';
 import type { LocalRoute } from '../../../src/library/run/launcher/route.ts';
 import { Deposed, PageWriter, type Part } from '../../../src/library/run/state/page-writer.ts';
@@ -280,6 +281,44 @@ describe("the user's file", () => {
     expect(world.starts[0]!.node).toBe(3);
     expect(world.storedAt(world.machines[0]!)).toEqual([41, 1, 2, 3, 4, 5]);
     expect([...world.machines[2]!.disk.moved.keys()]).toContain('original-0');
+  });
+
+  test('rule 32: a new cluster waits for the same path on all machines, and an existing one reports another', async () => {
+    await using world = await started(3, ({ machines }) => {
+      for (const machine of machines)
+        machine.place = { machine: `${machine.id}`, path: machine.id === 3 ? '/srv' : '/data' };
+    });
+    const last = world.machines[2]!;
+    const moveTo = async (path: string) => {
+      last.place = { machine: '3', path };
+      await world.deploy(last, last.release);
+    };
+    await world.until(() => launcherOf(last).status.waitsFor?.includes('the same path'));
+    await world.clock.advance(1000);
+    expect([world.starts, launcherOf(last).isReady]).toEqual([[], false]);
+    await moveTo('/data');
+    await world.serving();
+    expect(launcherOf(world.active!).problems).toEqual([]);
+    await moveTo('/srv');
+    await world.until(() => world.active && launcherOf(last).isReady);
+    await world.clock.advance(200);
+    expect(launcherOf(world.active!).problems).toEqual([
+      { name: 'FOLDER_PATHS_DIFFER', detail: expect.stringContaining('has /srv') },
+    ]);
+  });
+
+  test('rule 32: the roster gets the places only with cluster format 14', async () => {
+    const format = vi.spyOn(KontikiNode.prototype, 'clusterFormat', 'get').mockReturnValue(13);
+    onTestFinished(() => format.mockRestore());
+    const place = { machine: 'a', path: '/data' };
+    await using world = await started(1, ({ machines }) => {
+      machines[0]!.place = place;
+    });
+    const state = new RunState(world.cluster.node((await world.serving()).id));
+    expect(state.roster.launchers[1]).not.toHaveProperty('place');
+    format.mockRestore();
+    await world.clock.advance(200);
+    expect(state.roster.launchers[1]).toHaveProperty('place', place);
   });
 
   test('rule 15: a file that is ahead of its node is set aside, and reported', async () => {

@@ -4,6 +4,7 @@ import { pause } from '../../../src/core/base/clock.ts';
 import { NO_REQUESTS } from '../../../src/core/base/launcher-status.ts';
 import { DevCluster } from '../../../src/library/node/dev/dev-cluster.ts';
 import { systemSurroundings } from '../../../src/library/node/open/system-surroundings.ts';
+import type { Place } from '../../../src/library/run/decisions/roster.ts';
 import { Launcher } from '../../../src/library/run/launcher/launcher.ts';
 import { storedFile } from '../../../src/library/run/launcher/stored-file.ts';
 import { RunState } from '../../../src/library/run/state/run-state.ts';
@@ -27,6 +28,7 @@ export interface Machine {
   process: { readonly launcher: Launcher; readonly site: ModelSite } | null;
   release: string;
   hasBackups?: boolean;
+  place?: Place;
 }
 
 class QuickClock extends VirtualClock {
@@ -112,6 +114,7 @@ export class VirtualLaunchers implements World {
       startMs: this.startMs,
       stopMs: STOP_MS,
       newKey,
+      place: machine.place,
       ignored: disk.hasDir ? [] : undefined,
     };
     const probe = async ({ port }: { port: number }) => {

@@ -19,11 +19,23 @@ export interface Address {
   readonly port: number;
 }
 
+/** The location of a launcher's --dir. */
+export interface Place {
+  /** The machine's host name, or LOOPBACK_MACHINE. */
+  readonly machine: string;
+  /** Absolute, and without links. */
+  readonly path: string;
+  /** The absolute path as the user has given it, if that has links. */
+  readonly alias?: string;
+}
+
 export interface LauncherRecord {
   readonly release: string;
   readonly hasBackups: boolean;
   /** Its patterns of --ignore. Absent without --dir. */
   readonly ignored?: readonly string[] | undefined;
+  /** Absent without --dir, and before cluster format 14. */
+  readonly place?: Place;
   /** Its last release that has served on some node. Null if that is unknown. */
   readonly proven: string | null;
   /** Its release has failed since the launcher started. */
@@ -107,6 +119,10 @@ export function registered(
 
 export function offered(id: NodeId, offer: Offer): RosterChange {
   return withLauncher(id, own => ({ ...own, offer }));
+}
+
+export function placed(id: NodeId, place: Place | undefined): RosterChange {
+  return withLauncher(id, own => (place === undefined ? own : { ...own, place }));
 }
 
 export function reporting(

@@ -41,6 +41,9 @@ export abstract class LocalData {
   /** Throws unless `source` can replace the data. It is cheap, so a caller can ask before it stops the application. */
   abstract checkReplacement(source: string): void;
 
+  /** Rule 31: rejects if a link leads out of the folder at `source`. A single file has none. */
+  async checkLinks(_source: string): Promise<void> {}
+
   /** Rejects once the launcher's folder has been deleted or replaced. */
   get lost(): Promise<never> {
     return this.record.lost;

@@ -8,8 +8,8 @@ import { isInside } from '../../../core/base/system-path.ts';
 import { type Path, pathOfText, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
 import { targetOf } from '../file/local-data.ts';
 import { statOf } from '../file/sqlite-files.ts';
+import { systemMounts } from './mounts.ts';
 
-const MOUNTS = '/proc/self/mountinfo';
 /** A database's WAL and journal are ignored with it. */
 const SIDE_FILE = /-(wal|shm|journal)$/;
 
@@ -17,6 +17,8 @@ export interface FolderSettings {
   readonly dir: string;
   readonly files: readonly string[];
   readonly ignored: readonly string[];
+  /** The user has given --allow-stored-path. */
+  readonly allowsStoredPath?: boolean;
 }
 
 export interface Layout {
@@ -26,6 +28,7 @@ export interface Layout {
   readonly databases: readonly string[];
   /** The patterns of --ignore within the folder. */
   readonly ignored: readonly string[];
+  readonly allowsStoredPath: boolean;
   /** True also for everything in an ignored folder. */
   isIgnored(path: Path): boolean;
   /** For the absolute path of a file beyond the folder. */
@@ -34,7 +37,7 @@ export interface Layout {
 
 /** @param apart What the folder must not contain, by its description. */
 export function layoutOf(
-  { dir, files, ignored }: FolderSettings,
+  { dir, files, ignored, allowsStoredPath = false }: FolderSettings,
   apart: Readonly<Record<string, string | undefined>>,
 ): Layout {
   const path = targetOf(resolve(dir));
@@ -65,7 +68,10 @@ export function layoutOf(
     return resolve(path, inside);
   });
   return {
-    ...{ path, databases: [...new Set(databases)], ignored: within },
+    path,
+    databases: [...new Set(databases)],
+    ignored: within,
+    allowsStoredPath,
     isIgnored: one => within.length > 0 && one !== '' && matches(textOfPath(one)),
     mayBeLost: matcherOf(patterns.filter(one => isAbsolute(one))),
   };
@@ -117,9 +123,7 @@ function matcherOf(patterns: readonly string[]): (path: string) => boolean {
 
 /** A succession renames the folder, and the launcher's own data lies beside it. */
 function checkMounts(path: string): void {
-  const lines = fs.existsSync(MOUNTS) ? fs.readFileSync(MOUNTS, 'utf8').split('\n') : [];
-  const character = (_: string, octal: string) => String.fromCharCode(Number.parseInt(octal, 8));
-  const mounts = lines.flatMap(line => line.split(' ')[4]?.replace(/\\(\d{3})/g, character) ?? []);
+  const mounts = systemMounts().map(mount => mount.path);
   const isOtherDevice = (statOf(path) ?? statOf(dirname(path)))?.dev !== statOf(dirname(path))?.dev;
   if (isOtherDevice || mounts.includes(path))
     throw invalid(
@@ -128,6 +132,6 @@ function checkMounts(path: string): void {
   const inner = mounts.find(one => isInside(one, path));
   if (inner !== undefined)
     throw invalid(
-      `${inner} is a mount point inside --dir. Mount it elsewhere, and put a symbolic link to it into the folder.`,
+      `${inner} is a mount point inside --dir, which the launcher can't replicate. Unmount it, and copy its files into the folder. Only a network file system that all nodes share may stay outside, behind a symbolic link.`,
     );
 }

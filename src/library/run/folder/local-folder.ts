@@ -37,6 +37,7 @@ import {
 } from './folder-contents.ts';
 import { FolderProblems } from './folder-problems.ts';
 import { type Layout, pathIn } from './layout.ts';
+import { refuseOutsideLinks } from './outside-links.ts';
 import { PathCosts } from './path-costs.ts';
 import {
   isPlaceholder,
@@ -237,6 +238,10 @@ export class LocalFolder extends LocalData implements DatabaseFile {
       throw new Error(
         `${source} has no files, so it would erase the data. A standby has only empty folders at the path of --dir`,
       );
+  }
+
+  override checkLinks(source: string): Promise<void> {
+    return paced(refuseOutsideLinks(this.layout, source));
   }
 
   /** The application begins on the user's empty folders and ignored files. */

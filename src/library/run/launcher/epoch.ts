@@ -6,14 +6,21 @@ import { messageOf } from '../../../core/base/errors.ts';
 import type { StartProgress } from '../../../core/base/launcher-status.ts';
 import type { Log } from '../../../core/base/log.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
-import { type Serving, served, stoppedServing, withAccess } from '../decisions/roster.ts';
+import { privatePaths } from '../decisions/folder-paths.ts';
+import {
+  type Place,
+  type Serving,
+  served,
+  stoppedServing,
+  withAccess,
+} from '../decisions/roster.ts';
 import { Deposed, PageWriter } from '../state/page-writer.ts';
 import type { RunNode, RunState } from '../state/run-state.ts';
 import { Gate } from './gate.ts';
 import { OpenRequests } from './open-requests.ts';
 import type { LocalRoute } from './route.ts';
 import { withRelease } from './serving-log.ts';
-import type { Application, Exit, Site, Unready } from './site.ts';
+import type { Application, Exit, Site, StartContext, Unready } from './site.ts';
 import { storedFile } from './stored-file.ts';
 
 export const ELECTION = 'application';
@@ -23,6 +30,8 @@ export interface LauncherSettings {
   readonly hasBackups: boolean;
   /** The patterns of --ignore. Undefined without --dir. */
   readonly ignored?: readonly string[] | undefined;
+  /** Undefined without --dir. */
+  readonly place?: Place | undefined;
   /** The address at which the other launchers reach this one's proxy. */
   readonly host: string;
   readonly port: number;
@@ -181,7 +190,7 @@ export class Epoch {
     void application.exited.then(exit => this.#exited(exit));
     const limit = `the application was not ready within ${settings.startMs / 1000} s (--start-timeout)`;
     await this.#untilReady(application, settings.startMs, limit);
-    const changes = await application.attach(stored, signal);
+    const changes = await application.attach(stored, signal, this.#startContext());
     await this.#untilReady(
       application,
       RECHECK_LEASES * leaseMsOf(settings),
@@ -197,6 +206,16 @@ export class Epoch {
     log('info', `the application serves on this node${withRelease(release)}, after ${after}`);
     const address = { host: application.host, port: application.port };
     return { ...serving, ...address, gate, requests: new OpenRequests() };
+  }
+
+  #startContext(): StartContext {
+    const { node, state, settings } = this.#parts;
+    const { place } = settings;
+    const members = () => node.members.list().map(({ id }) => id);
+    return {
+      isFirstStart: state.roster.release === null,
+      privatePaths: () => (place === undefined ? [] : privatePaths(state.roster, members(), place)),
+    };
   }
 
   #exited(exit: Exit): void {

@@ -69,6 +69,7 @@ export class FileKeeper {
           `the members' files have changed during the start. Stop any other program that writes to ${file.path}, on each member`,
         );
       if (isOwn) {
+        await file.checkLinks?.(file.path);
         log('info', `the cluster begins with ${file.path}`);
         const change = withAccess(file.access(), seeded(first.hash));
         await writer.write(this.#read(file.path, writer), change);

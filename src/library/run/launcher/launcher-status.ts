@@ -4,6 +4,7 @@ import type { LocalProblem } from '../../../core/base/member-status.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { ApplicationFacts } from '../../../shared/health/application.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
+import { misplacedMembers } from '../decisions/folder-paths.ts';
 import { failuresOf, type Roster } from '../decisions/roster.ts';
 import {
   ableMembers,
@@ -61,9 +62,15 @@ function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: Databa
   const names = first.nodes.map(nameOf).join(', ');
   if (first.kind === 'unheard')
     return `A new cluster must hear from every member whether it has data. Start ${names}, or read the log there.`;
+  if (first.kind === 'misplaced')
+    return `The members of a new cluster must have the same path for --dir on all machines, because an application may store it: ${pathsText(roster, first.nodes, nameOf)}. Stop the nodes that differ, move their DIR and DIR.kontiki to that path, and start them with it.`;
   if (first.kind === 'different')
     return `The cluster is new, and ${names} have different files at ${path}. Move all but the right one away.`;
   return `The cluster has no data, but the folder ${folder} of ${names} is from a cluster that had some. Give the nodes their data directories or their backups (--backup). To begin again, move that folder away on each of them, leave data at ${path} on at most one, and restart them.`;
+}
+
+function pathsText({ launchers }: Roster, ids: readonly NodeId[], nameOf: NameOf): string {
+  return ids.map(id => `${nameOf(id)} has ${launchers[id]?.place?.path}`).join(', ');
 }
 
 function waitForRelease({ release, launchers }: Roster, ids: NodeId[], nameOf: NameOf): string {
@@ -89,6 +96,7 @@ export function problemsOf(
   });
   // Only the leader makes backups, and the leadership follows the application.
   const lacking = facts.members.filter(id => launchers[id]?.hasBackups === false);
+  const misplaced = misplacedMembers(facts.roster, facts.members);
   return [
     ...localProblem(
       'BACKUP_FAILING',
@@ -113,6 +121,12 @@ export function problemsOf(
         `${nameOf(facts.self)} is active, and ignores paths that ${others.map(nameOf).join(' and ')} would replicate. Give all nodes the same --ignore.`,
     ),
     ...localProblem('FILE_SET_ASIDE', found.length > 0 && `${found.join(', ')}.`),
+    ...localProblem(
+      'FOLDER_PATHS_DIFFER',
+      misplaced.length > 0 &&
+        facts.roster.serving?.node === facts.self &&
+        `${pathsText(facts.roster, misplaced, nameOf)}.`,
+    ),
     ...(file.problems?.all ?? []),
   ];
 }

@@ -15,6 +15,7 @@ import { FORMATS } from '../../sqlite/import-export/page-tables.ts';
 import {
   EMPTY_ROSTER,
   failed,
+  placed,
   type Roster,
   type RosterChange,
   registered,
@@ -39,6 +40,7 @@ import { ELECTION, Epoch, type EpochParts, leaseMsOf, type Outcome } from './epo
 import { FileChecks } from './file-checks.ts';
 import { FileKeeper } from './file-keeper.ts';
 import { problemsOf, statusOf } from './launcher-status.ts';
+import { PlaceRecord } from './place-record.ts';
 import { PortChecks, type PortChecksParts } from './port-checks.ts';
 import { type Gauges, Reporter } from './reporter.ts';
 import type { Route, Router } from './route.ts';
@@ -83,6 +85,7 @@ export class Launcher implements Router {
   readonly #checks: FileChecks;
   readonly #chores: ElectionChores;
   readonly #ports: PortChecks;
+  readonly #place: PlaceRecord;
   readonly #timer: Timer;
   readonly #stopping = new AbortController();
   #state: State = { kind: 'registering' };
@@ -132,6 +135,7 @@ export class Launcher implements Router {
     const own = { host: given.settings.host, port: given.settings.port };
     const { signal } = this.#stopping;
     this.#ports = new PortChecks({ node, state, own, clock, signal, probe: given.probe });
+    this.#place = new PlaceRecord(this.#parts);
     this.#heldAt = clock.now();
     this.failed.catch(() => {});
     this.#timer = every(clock, TICK_MS, () => this.#tick());
@@ -277,7 +281,9 @@ export class Launcher implements Router {
     try {
       await node.ready;
       const members = () => node.members.list().map(({ id }) => id);
-      const register: RosterChange = roster => registered(node.id, settings, members())(roster);
+      // The place comes before the launcher's offer, so a new cluster that has heard its members knows their paths.
+      const register: RosterChange = roster =>
+        placed(node.id, this.#place.place)(registered(node.id, settings, members())(roster));
       await state.open(register, signal, site.file.isFolder);
       this.#isOnTrial = hasNewRelease(state.roster, node.id);
       this.#chores.begin();
@@ -299,6 +305,7 @@ export class Launcher implements Router {
       this.#chores.run();
       this.#checkFile();
       this.#ports.run(this.#roster, this.#queue);
+      this.#place.run(this.#roster, this.#stopping.signal);
       this.#decide();
     }
     this.onTick();

@@ -72,6 +72,8 @@ export interface DatabaseFile {
   /** Rules 17 and 28: puts a placeholder at the path. `cluster` is 0 while the cluster has no data. */
   block(cluster: number): void | Promise<void>;
   unblock(): void;
+  /** Rule 31: rejects if a link leads out of the folder at `source`. */
+  checkLinks?(source: string): Promise<void>;
   /** Returns the changes from `stored` to the file at `source`, which stays as it is. */
   read(source: string, stored: StoredPages): Batch;
   /** Writes a copy of `stored` into the launcher's folder, and returns its path. */
@@ -102,6 +104,14 @@ export interface Unready {
   readonly text: string;
 }
 
+/** The cluster's part in the checks of a start. */
+export interface StartContext {
+  /** No application has served in this cluster yet. */
+  readonly isFirstStart: boolean;
+  /** Rule 32: the paths that no replicated file may contain, for the present members. */
+  privatePaths(): readonly string[];
+}
+
 export interface Application {
   /** The address at which it has answered. */
   readonly host: string;
@@ -121,7 +131,7 @@ export interface Application {
   /** Whether it has read more of one of these requests' bodies since the previous call. */
   hasReadMore(requests: Iterable<OpenRequest>): boolean;
   /** Rules 4 and 5: begins to follow the file. Rejects with the reason if that would not be safe. */
-  attach(stored: StoredPages, signal: AbortSignal): Promise<Changes>;
+  attach(stored: StoredPages, signal: AbortSignal, context: StartContext): Promise<Changes>;
   /** Rule 11: signals all its processes, and kills those that are left after `graceMs`. */
   stop(graceMs: number): Promise<void>;
   /** Kills it, and releases the file. */

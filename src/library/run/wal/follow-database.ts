@@ -8,7 +8,7 @@ import { headerAt } from '../file/file-pages.ts';
 import { usesFile } from '../file/file-use.ts';
 import { notSqliteError } from '../file/not-sqlite.ts';
 import { databasesOf } from '../file/other-state.ts';
-import type { Changes, StoredPages } from '../launcher/site.ts';
+import type { Changes, StartContext, StoredPages } from '../launcher/site.ts';
 import { LockWatch } from './lock-watch.ts';
 import { limitWal, type Suspendable } from './wal-limits.ts';
 import { type ReaderSettings, WalReader } from './wal-reader.ts';
@@ -29,7 +29,7 @@ export interface Running {
 
 /** The launcher's hold on the data during one epoch. It is made before the application starts. */
 export interface Attachment {
-  attach(application: Running, stored: StoredPages): Promise<Changes>;
+  attach(application: Running, stored: StoredPages, context: StartContext): Promise<Changes>;
   /** Call it once the application has ended. */
   close(): Promise<void>;
 }

@@ -1,0 +1,108 @@
+// Rule 32: searches the folder's files and links for the paths of the members' folders.
+
+import * as fs from 'node:fs';
+import {
+  blocksOf,
+  type FileEntry,
+  locate,
+  type Path,
+  textOfPath,
+} from '../../sqlite/import-export/folder-entries.ts';
+import { chunkPagesOf } from '../../sqlite/import-export/page-tables.ts';
+import { targetAt, unlessGone, walk } from '../copy/disk.ts';
+import type { Steps } from '../copy/steps.ts';
+import type { Tree } from '../copy/tree.ts';
+import type { StoredPages } from '../launcher/site.ts';
+import type { Layout } from './layout.ts';
+
+const READ_BYTES = 256 * 1024;
+
+export interface StoredPath {
+  /** Relative to the folder. */
+  readonly file: string;
+  readonly path: string;
+}
+
+/** Returns one of the texts that the chunks contain, also across their bounds. */
+export function* findText(
+  chunks: Iterable<Uint8Array>,
+  texts: readonly string[],
+): Steps<string | undefined> {
+  const overlap = Math.max(...texts.map(text => Buffer.byteLength(text)));
+  let rest: Uint8Array = new Uint8Array(0);
+  for (const chunk of chunks) {
+    const bytes = Buffer.concat([rest, chunk]);
+    const found = texts.find(text => bytes.includes(text));
+    if (found !== undefined) return found;
+    rest = bytes.subarray(-overlap);
+    yield;
+  }
+  return undefined;
+}
+
+/** It opens and closes every file, so the launcher must not have attached to a database yet (rule 7). */
+export function* findOnDisk(
+  { path: root, isIgnored }: Layout,
+  paths: readonly string[],
+): Steps<StoredPath | null> {
+  const buffer = Buffer.allocUnsafe(READ_BYTES);
+  for (const [file, stat] of walk(root, isIgnored)) {
+    yield;
+    const chunks = stat.isFile()
+      ? chunksOnDisk(root, file, Number(stat.size), buffer)
+      : [Buffer.from(targetAt(root, file) ?? '', 'latin1')];
+    const path = yield* findText(chunks, paths);
+    if (path !== undefined) return { file: textOfPath(file), path };
+  }
+  return null;
+}
+
+/** It reads the cluster's rows, so it opens no file of the running application. */
+export function* findInCluster(
+  tree: Tree,
+  stored: StoredPages,
+  paths: readonly string[],
+): Steps<StoredPath | null> {
+  for (const { id, entry } of tree.items.values()) {
+    yield;
+    const [file] = entry.paths;
+    if (entry.kind === 'folder' || file === undefined) continue;
+    const chunks =
+      entry.kind === 'file'
+        ? storedChunks(stored, id, entry)
+        : [Buffer.from(entry.target, 'latin1')];
+    const path = yield* findText(chunks, paths);
+    if (path !== undefined) return { file: textOfPath(file), path };
+  }
+  return null;
+}
+
+/** It ends at `size`, because the application may keep appending. */
+function* chunksOnDisk(
+  root: string,
+  path: Path,
+  size: number,
+  buffer: Buffer,
+): Generator<Uint8Array, void> {
+  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
+  const file = unlessGone(() =>
+    fs.openSync(locate(root, path), O_RDONLY | O_NOFOLLOW | O_NONBLOCK),
+  );
+  if (file === null) return;
+  try {
+    for (let at = 0; at < size; at += buffer.length)
+      yield buffer.subarray(0, fs.readSync(file, buffer, 0, buffer.length, at));
+  } finally {
+    fs.closeSync(file);
+  }
+}
+
+function* storedChunks(
+  stored: StoredPages,
+  id: number,
+  entry: FileEntry,
+): Generator<Uint8Array, void> {
+  const blocks = blocksOf(id, entry);
+  for (let first = 1; first <= blocks.pageCount; first += chunkPagesOf(blocks.pageSize))
+    yield stored.stagedBlocks(blocks, first);
+}

@@ -17,6 +17,8 @@ export const MACHINE_NEEDS: Readonly<Record<string, string>> = {
   'src/core/transport/tcp/transport.test.ts': 'IPv6',
   'src/etcd/server/network/listen.test.ts': 'IPv6',
   'test/core/conformance/private-secret.long.test.ts': 'root',
+  'test/library/run/folder/cuts.long.test.ts': 'the right to mount, and a disk for temporary files',
+  'test/library/run/folder/epochs.long.test.ts': 'a disk for temporary files',
   'test/library/run/process-group.long.test.ts': 'process namespaces',
 };
 

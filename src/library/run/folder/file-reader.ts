@@ -1,32 +1,38 @@
-// Rule 26: finds the blocks of a file that differ from the stored ones. An event does not say which bytes have changed, so
-// the whole file is compared, unless it is only appended to or is the WAL of a database.
+// Rules 24 and 26: reads a file into the next batch. An event does not say which bytes have changed, so the whole file is
+// compared, unless it is only appended to or is the WAL of a database that is in use.
 
 import * as fs from 'node:fs';
 import {
+  childOf,
   type FileEntry,
   fileEntry,
   locate,
   type Path,
+  parentOf,
 } from '../../sqlite/import-export/folder-entries.ts';
 import { accessIn, mtimeIn, unlessGone } from '../copy/disk.ts';
 import { type Item, inodeOf, stamp } from '../copy/tree.ts';
 import { headerOf } from '../file/file-pages.ts';
+import type { AppendCheck } from '../process/open-files.ts';
+import { AppendedFiles } from './appended-files.ts';
 import { BlockComparer, type ReadSteps } from './block-comparer.ts';
 import type { NextBatch, ReadBlocks } from './next-batch.ts';
+import { hasLongSettled, OPEN_FLAGS, type OpenFiles } from './open-files.ts';
 import { WalRanges } from './wal-ranges.ts';
+import type { Watcher } from './watcher.ts';
 
 export const BLOCK_BYTES = 16 * 1024;
 /** A smaller file is compared faster than the descriptors of the application are listed. */
 const APPEND_FROM_BYTES = 4 * 1024 * 1024;
-/** A pipe that has taken the file's place must not block the launcher. */
-const OPEN_FLAGS = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
 
 export interface FileReaderParts {
   readonly root: string;
   readonly batch: NextBatch;
   readonly readBlocks: ReadBlocks;
-  /** Whether the application has the file open for writing, and only with O_APPEND. */
-  onlyAppends(path: Path): boolean;
+  readonly watcher: Watcher;
+  readonly open: OpenFiles;
+  /** Null unless the application has the file open for writing, and can only append to it. */
+  appendCheckOf(inode: bigint): AppendCheck | null;
 }
 
 export class FileReader {
@@ -35,6 +41,7 @@ export class FileReader {
   readonly #parts: FileReaderParts;
   readonly #wals: WalRanges;
   readonly #blocks: BlockComparer;
+  readonly #appended = new AppendedFiles();
 
   constructor(parts: FileReaderParts) {
     this.#parts = parts;
@@ -42,54 +49,122 @@ export class FileReader {
     this.#blocks = new BlockComparer(parts.batch, parts.readBlocks);
   }
 
+  /** SQLite and LMDB keep their readers in such a file, through a map, and fill it again when they open a database. */
+  isLockTable({ entry: { paths } }: Item): boolean {
+    const { tree } = this.#parts.batch;
+    const [path = ''] = paths;
+    if (paths.length !== 1) return false;
+    if (path.endsWith('-shm')) return tree.at(path.slice(0, -'-shm'.length)) !== undefined;
+    const folder = parentOf(path);
+    return (
+      path === childOf(folder, 'lock.mdb') && tree.at(childOf(folder, 'data.mdb')) !== undefined
+    );
+  }
+
+  /** Some process may have opened the file, under any name. */
+  opened(item: Item): void {
+    const { open } = this.#parts;
+    if (this.isLockTable(item)) return;
+    open.add(item);
+    if (this.#appended.opened(item)) open.distrust(item);
+  }
+
+  /** The file is deleted, or only SQLite may open it from now on. */
+  forget(item: Item): void {
+    this.#parts.open.delete(item);
+    this.#appended.forget(item);
+  }
+
+  close(): void {
+    this.#appended.close();
+  }
+
   /** Returns false if the path has become something else. An event is then on its way. */
   *read(path: Path, item: Item, seen: fs.BigIntStats): ReadSteps<boolean> {
-    const { root, batch } = this.#parts;
+    const { root, batch, open } = this.#parts;
     if (batch.isUnlanded(item.id)) yield 'land';
-    batch.touch(item.id);
+    const isNew = batch.touch(item.id).before === null;
     item.changedNs = null;
-    // An empty file need not be readable, as tar's placeholder for a link is not.
-    if (seen.size === 0n) {
-      this.#wals.forget(item);
-      const content = { ...(item.entry as FileEntry), size: 0, mtimeMs: mtimeIn(seen) };
-      batch.set(item.id, fileEntry(item.entry.paths, accessIn(seen), content));
-      stamp(item, seen);
-      return true;
-    }
-    const file = unlessGone(() => fs.openSync(locate(root, path), OPEN_FLAGS));
+    if (this.isLockTable(item)) open.delete(item);
+    else open.add(item);
+    open.distrust(item);
+    if (seen.size === 0n) return this.#readEmpty(item, seen);
+    const kept = this.#appended.descriptorOf(item);
+    const file = kept ?? unlessGone(() => fs.openSync(locate(root, path), OPEN_FLAGS));
     if (file === null) return false;
+    let isKept = kept !== undefined;
     try {
       const stat = fs.fstatSync(file, { bigint: true });
       if (inodeOf(stat) !== item.inode || !stat.isFile()) return false;
-      const known = item.entry as FileEntry;
-      const block = known.size > 0 ? known.block : blockFor(file);
-      const whole = Number(stat.size);
-      const wal = this.#wals.rangeOf(path, item, file, whole);
-      const from = wal?.from ?? this.#appendedFrom(path, item, file, whole);
-      const size = yield* this.#blocks.compare(
-        file,
-        item.id,
-        { ...known, block },
-        from,
-        wal?.to ?? whole,
-      );
-      const content = { size, block, mtimeMs: mtimeIn(stat) };
-      batch.set(item.id, fileEntry(known.paths, accessIn(stat), content));
-      if (from === 0 && wal === null) stamp(item, stat);
+      const from = isKept ? this.#appendedFrom(item, file, Number(stat.size)) : 0;
+      const isClosed = !isKept && open.closeBeforeReading(item, file, stat, isNew);
+      isKept ||= !isClosed && this.#keepIfAppended(item, file, stat);
+      yield* this.#readFrom(path, item, file, from, isClosed);
       return true;
     } finally {
-      fs.closeSync(file);
+      if (!isKept) fs.closeSync(file);
     }
   }
 
-  /** Its first and last stored blocks show a file that was emptied and written again, or whose header was changed. */
-  #appendedFrom(path: Path, item: Item, file: number, size: number): number {
+  /** An empty file need not be readable, as tar's placeholder for a link is not. A store needs a larger size first. */
+  #readEmpty(item: Item, stat: fs.BigIntStats): true {
+    const { batch, open } = this.#parts;
+    this.#wals.forget(item);
+    const content = { ...(item.entry as FileEntry), size: 0, mtimeMs: mtimeIn(stat) };
+    batch.set(item.id, fileEntry(item.entry.paths, accessIn(stat), content));
+    stamp(item, stat);
+    open.trust(item, stat);
+    return true;
+  }
+
+  *#readFrom(
+    path: Path,
+    item: Item,
+    file: number,
+    appendedFrom: number,
+    isClosed: boolean,
+  ): ReadSteps {
+    const { batch, open } = this.#parts;
+    // A writer may have ended between the first stat and the lease.
+    const seen = fs.fstatSync(file, { bigint: true });
+    const wal = this.#wals.rangeOf(path, item, file, Number(seen.size));
+    // Neither SQLite nor a descriptor that can only append maps its file, so each of their writes makes an event.
+    const hasEvents = (): boolean => wal !== null || this.#appended.has(item);
+    const [stat, isProtected] =
+      isClosed || hasEvents() ? [seen, false] : yield* open.protect(file, seen);
+    const known = item.entry as FileEntry;
+    const block = known.size > 0 ? known.block : blockFor(file);
+    const from = wal?.from ?? appendedFrom;
+    const to = wal?.to ?? Number(stat.size);
+    const isFinal = isClosed || hasLongSettled(stat);
+    const size = yield* this.#blocks.compare(file, item.id, { ...known, block }, from, to);
+    batch.set(
+      item.id,
+      fileEntry(known.paths, accessIn(stat), { size, block, mtimeMs: mtimeIn(stat) }),
+    );
+    if (isProtected || hasEvents()) open.trust(item, stat, hasEvents());
+    // Rule 30: the audit compares a file without a stamp once more.
+    if (isFinal && from === 0 && wal === null && !this.isLockTable(item)) stamp(item, stat);
+  }
+
+  /** Returns true if the descriptor must stay open. */
+  #keepIfAppended(item: Item, file: number, stat: fs.BigIntStats): boolean {
+    const { watcher, appendCheckOf } = this.#parts;
+    if (stat.size < APPEND_FROM_BYTES || stat.size <= (item.entry as FileEntry).size) return false;
+    watcher.read();
+    const check = appendCheckOf(inodeOf(stat));
+    if (check !== null) this.#appended.keep(item, file, check);
+    return check !== null;
+  }
+
+  /** Its first and last stored blocks show a file that was emptied and written again. */
+  #appendedFrom(item: Item, file: number, size: number): number {
     const known = item.entry as FileEntry;
     if (this.suspects.delete(item) || known.size < APPEND_FROM_BYTES || size <= known.size)
       return 0;
     const last = (Math.floor(known.size / known.block) - 1) * known.block;
-    const isSame = (at: number): boolean => this.#blocks.hasBlock(file, item.id, known, at);
-    return isSame(0) && isSame(last) && this.#parts.onlyAppends(path) ? known.size : 0;
+    const isSame = [0, last].every(at => this.#blocks.hasBlock(file, item.id, known, at));
+    return isSame ? known.size : 0;
   }
 }
 

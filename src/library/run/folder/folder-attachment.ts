@@ -1,15 +1,14 @@
 // The launcher's hold on a folder during one epoch. It also looks for what would escape the replication (rules 24 and 30).
 
-import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Log } from '../../../core/base/log.ts';
 import { isInside } from '../../../core/base/system-path.ts';
-import { locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
+import { type Path, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
 import type { Item } from '../copy/tree.ts';
 import { targetOf } from '../file/local-data.ts';
 import { databasesOf } from '../file/other-state.ts';
 import type { Changes } from '../launcher/site.ts';
-import { sharedMappingsOf, writtenBy } from '../process/open-files.ts';
+import { appendCheckOf, writtenBy } from '../process/open-files.ts';
 import { openedBy } from '../process/process-list.ts';
 import {
   type Attachment,
@@ -18,12 +17,14 @@ import {
   type Running,
 } from '../wal/follow-database.ts';
 import { NotInWalMode } from '../wal/wal-reader.ts';
+import type { FileSystem } from './file-system.ts';
 import { FolderReader } from './folder-reader.ts';
 import { pathIn } from './layout.ts';
 import type { LocalFolder } from './local-folder.ts';
 import type { OpenDatabase } from './named-databases.ts';
-import { systemQueueSize } from './watcher.ts';
 
+/** During the start. Afterwards the gate reads the events at least as often. */
+const EVENTS_MS = 50;
 const INSPECT_MS = 2000;
 const AUDIT_EVERY_MS = 60_000;
 const AUDITS_MAX = 1000;
@@ -37,7 +38,8 @@ export class FolderAttachment implements Attachment {
   readonly #reader: FolderReader;
   #application!: Running;
   #databases: string[] = [];
-  #timer: NodeJS.Timeout | undefined;
+  #timer: NodeJS.Timeout;
+  #wasSlow = false;
   #audit: { readonly items: Iterator<Item>; readonly nextAt: number };
   #outsideAt = 0;
   readonly #warned = new Set<string>();
@@ -49,13 +51,20 @@ export class FolderAttachment implements Attachment {
     this.#folder = folder;
     this.#log = log;
     this.#reader = new FolderReader({
-      ...{ root, tree, isIgnored, log, queueSize: systemQueueSize() },
+      root,
+      tree,
+      isIgnored,
+      log,
+      hasEvents: folder.fileSystem !== null,
+      fileSystem: folder.fileSystem,
       readBlocks: stored.stagedBlocks,
-      onlyAppends: path => this.#onlyAppends(path),
+      appendCheckOf: inode => appendCheckOf(this.#application.group.processes, inode),
       suspend: until => void this.#application.group.whileSuspended(() => until),
       onChanged: round => this.#warnOfWriter(round),
       onCost: (path, bytes) => folder.costs.add(path, bytes),
+      onUnreported: path => folder.problems.set('WRITE_UNREPORTED', unreportedText(root, path)),
     });
+    this.#timer = setInterval(() => this.#reader.readEvents(), EVENTS_MS);
     folder.addMadeFolders();
     folder.onCommitted = batch => {
       this.#reader.batch.committed();
@@ -68,7 +77,6 @@ export class FolderAttachment implements Attachment {
     const { layout, written } = this.#folder;
     this.#application = application;
     const { processes } = application.group;
-    this.#checkMappings(processes);
     const outside = this.#outsideDatabases(processes);
     if (outside.length > 0)
       throw new Error(
@@ -82,6 +90,7 @@ export class FolderAttachment implements Attachment {
       if (await checkDatabase(path, application, checked)) await this.#follow(path, true);
       this.#databases.push(path);
     }
+    clearInterval(this.#timer);
     this.#timer = setInterval(() => {
       Promise.try(() => this.#inspect()).catch(error => this.#reader.fail(error));
     }, INSPECT_MS);
@@ -128,36 +137,34 @@ export class FolderAttachment implements Attachment {
     for (const path of this.#reopened) await this.#follow(path, false);
   };
 
-  #inspect(): Promise<void> {
+  #inspect(): void {
     const reader = this.#reader;
     const { processes } = this.#application.group;
     const now = performance.now();
-    this.#checkMappings(processes);
     if (reader.databases.haveNewAccess || this.#reopened.length > 0)
       reader.beforeNextBatch(this.#updateDatabases);
     if (now >= this.#outsideAt) {
       this.#outsideAt = now + OUTSIDE_EVERY_MS;
       for (const path of this.#outsideDatabases(processes)) this.#warnOfOutside(path);
     }
+    this.#reportSlowCheck();
+    const due: Item[] = [];
     for (let i = 0; i < AUDITS_MAX; i++) {
       const { done, value } = this.#audit.items.next();
-      if (!done) reader.audit(value);
+      if (!done) due.push(value);
       else if (now < this.#audit.nextAt) break;
       else this.#audit = { items: reader.batch.tree.items.values(), nextAt: now + AUDIT_EVERY_MS };
     }
-    return reader.noteQuiet();
+    if (due.length > 0) reader.audit(due);
   }
 
-  /** A write through a shared mapping makes no event. SQLite makes its `-shm` again. */
-  #checkMappings(processes: readonly number[]): void {
-    const { path: root, isIgnored } = this.#folder.layout;
-    const isData = (path: string) =>
-      isInside(path, root) && !path.endsWith('-shm') && !isIgnored(pathIn(root, path));
-    const path = sharedMappingsOf(processes).find(isData);
-    if (path !== undefined)
-      throw new Error(
-        `the application writes ${path} through a memory map, which can't be replicated. Let it use ordinary writes. If the file is a cache or a lock, give it to --ignore`,
-      );
+  /** A program that reads the whole folder once makes the check slow only for a moment. */
+  #reportSlowCheck(): void {
+    const { problems, path, fileSystem } = this.#folder;
+    const { isSlow } = this.#reader;
+    if (!isSlow) problems.clear('FOLDER_CHECK_SLOW');
+    else if (this.#wasSlow) problems.set('FOLDER_CHECK_SLOW', slowText(path, fileSystem!));
+    this.#wasSlow = isSlow;
   }
 
   #outsideDatabases(processes: readonly number[]): string[] {
@@ -184,10 +191,16 @@ export class FolderAttachment implements Attachment {
       `all answers wait, because a program outside the command of kontiki run keeps writing to ${this.#folder.path}. Stop it, make it part of the command, or give its files to --ignore`,
     );
   }
+}
 
-  #onlyAppends(path: Path): boolean {
-    const at = locate(this.#folder.path, path).toString();
-    const writers = writtenBy(this.#application.group.processes, one => one === at);
-    return writers.length > 0 && writers.every(({ flags }) => flags & fs.constants.O_APPEND);
-  }
+function unreportedText(root: string, path: Path): string {
+  return `${join(root, textOfPath(path))} has changed without an event from the system. The change is replicated now, but a failover before that would have lost it.`;
+}
+
+function slowText(root: string, { showsStores, showsWriters }: FileSystem): string {
+  if (!showsStores)
+    return `The file system of ${root} shows no writes through memory maps, so each answer waits for a comparison of all open files.`;
+  return showsWriters
+    ? `Thousands of files in ${root} are open for writing or belong to another user, and each answer waits for a check of each.`
+    : `The file system of ${root} does not say when a file is closed, so each answer waits for a check of all files that the application has opened.`;
 }

@@ -1,21 +1,26 @@
 // Rule 25: turns the changes of a folder into batches. Each batch is a *cut*: the whole folder as it was at one moment, which
 // is what `kill -9` of the application would have left then.
 //
-// The reader reads the changed files, marks the positions of the named databases, and waits for the events until then. If
-// none has come, that is a cut. Otherwise it reads again. Suspending the application only makes that end.
+// The reader reads the changed files, and marks the positions of the named databases. If the open files are then unchanged and
+// no event has come, that is a cut. Otherwise it reads again. Suspending the application only makes that end.
 
 import { hasCode } from '../../../core/base/files.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { type Access, type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
 import { statAt } from '../copy/disk.ts';
 import { everyTenSeconds, Pace, paced, type Steps } from '../copy/steps.ts';
-import { hasStamp, type Item, type Tree } from '../copy/tree.ts';
+import type { Item, Tree } from '../copy/tree.ts';
 import type { Changes } from '../launcher/site.ts';
+import type { AppendCheck } from '../process/open-files.ts';
 import type { Part } from '../state/page-writer.ts';
 import { Replaced } from '../wal/wal-reader.ts';
+import { type AuditParts, audit } from './audit.ts';
+import type { ReadSteps } from './block-comparer.ts';
 import { FileReader } from './file-reader.ts';
+import type { FileSystem } from './file-system.ts';
 import { NamedDatabases } from './named-databases.ts';
 import { NextBatch, type ReadBlocks } from './next-batch.ts';
+import { OpenFiles } from './open-files.ts';
 import { Surveyor } from './surveyor.ts';
 import { type Change, Watcher } from './watcher.ts';
 
@@ -23,6 +28,8 @@ const MIB = 1024 * 1024;
 /** A deploy waits for it. */
 const LAST_AUDIT_MS = 300;
 const RECENT_MS = 600_000;
+/** With more open files, the answers of one turn share their check. */
+const CHECKS_UNSHARED_MAX = 16;
 const ROUNDS_UNSUSPENDED = 2;
 /** Beyond this, the application's answers wait anyway, and its further writes would make the next batch larger still. */
 const UNSUSPENDED_BYTES_MAX = 4 * MIB;
@@ -32,16 +39,21 @@ export interface FolderReaderParts {
   /** It has the entries of the cluster. Its inodes, if it has any, were checked just now. */
   readonly tree: Tree;
   readonly readBlocks: ReadBlocks;
-  readonly queueSize: number | null;
+  /** False on a system without inotify. */
+  readonly hasEvents: boolean;
+  /** Null without events, and for a folder on which no application runs. */
+  readonly fileSystem: FileSystem | null;
   readonly log: Log;
   readonly rootAccess?: Access | undefined;
   isIgnored(path: Path): boolean;
-  onlyAppends(path: Path): boolean;
+  appendCheckOf(inode: bigint): AppendCheck | null;
   /** Stops the application until the promise resolves. */
   suspend(until: Promise<void>): void;
   /** Is called after a round that was no cut, and may throw. */
   onChanged(round: number): void;
   onCost(path: Path, bytes: number): void;
+  /** Rule 30: the path has changed without an event. */
+  onUnreported(path: Path): void;
 }
 
 export class FolderReader implements Changes {
@@ -50,9 +62,12 @@ export class FolderReader implements Changes {
   readonly #parts: FolderReaderParts;
   readonly #watcher: Watcher;
   readonly #files: FileReader;
+  readonly #open: OpenFiles;
   readonly #surveyor: Surveyor;
+  readonly #audited: AuditParts;
   /** Work that must not overlap a batch, and begins the next one. */
   readonly #chores = new Set<() => Promise<void> | void>();
+  #endOfTurn: Promise<void> | undefined;
   #failure: unknown = null;
   #isFirst = true;
   #isTaking = false;
@@ -61,7 +76,7 @@ export class FolderReader implements Changes {
 
   /** It watches the folder at once, so a folder that has just been checked needs no scan. */
   constructor(parts: FolderReaderParts) {
-    const { root, tree, readBlocks, isIgnored, rootAccess } = parts;
+    const { root, tree, readBlocks, isIgnored, rootAccess, hasEvents, fileSystem } = parts;
     const batch = new NextBatch(tree, (path, bytes) => {
       if (!this.databases.has(path)) parts.onCost(path, bytes);
     });
@@ -73,11 +88,20 @@ export class FolderReader implements Changes {
       readBlocks,
       surveyor: () => this.#surveyor,
     });
-    const watcher = new Watcher({ ...parts, matters: (...event) => this.#matters(...event) });
+    const watcher = new Watcher({
+      root,
+      hasEvents,
+      matters: (path, change) => this.#matters(path, change),
+      onUse: (path, use) => this.#noteUse(path, use),
+    });
+    const open = new OpenFiles({ root, watcher, fileSystem });
+    const files = new FileReader({ ...parts, batch, watcher, open });
+    const common = { root, watcher, open, files, reserved: this.databases, isIgnored };
     this.#watcher = watcher;
-    this.#files = new FileReader({ ...parts, batch });
-    const [files, reserved] = [this.#files, this.databases];
-    this.#surveyor = new Surveyor({ root, batch, watcher, files, reserved, isIgnored, rootAccess });
+    this.#open = open;
+    this.#files = files;
+    this.#surveyor = new Surveyor({ ...common, batch, rootAccess });
+    this.#audited = { ...common, tree, onUnreported: parts.onUnreported };
     watcher.isBlind = (tree.at('')?.inode ?? null) === null;
     try {
       if (!watcher.isBlind) this.#watchTree();
@@ -89,12 +113,36 @@ export class FolderReader implements Changes {
 
   get hasChanges(): boolean {
     this.#checkIsOpen();
-    const isQuiet = this.#watcher.isQuiet && this.#watcher.hasEvents && this.#chores.size === 0;
-    return this.databases.haveChanges || !isQuiet;
+    const watcher = this.#watcher;
+    const open = this.#open;
+    const at = Date.now();
+    watcher.read();
+    open.sweepIfDue();
+    const isQuiet = watcher.isQuiet && watcher.hasEvents && this.#chores.size === 0;
+    if (this.databases.haveChanges || !isQuiet || open.haveChanged) return true;
+    if (!this.#isTaking) open.quietAtMs = at;
+    return false;
   }
 
-  settle(): Promise<void> {
-    return this.#watcher.barrier();
+  /** Rule 24: whether the check for each answer has become slow. */
+  get isSlow(): boolean {
+    return this.#open.isSlow;
+  }
+
+  sharedLook(): Promise<void> | undefined {
+    if (this.#open.count <= CHECKS_UNSHARED_MAX) return undefined;
+    this.#endOfTurn ??= new Promise(resolve =>
+      setImmediate(() => {
+        this.#endOfTurn = undefined;
+        resolve();
+      }),
+    );
+    return this.#endOfTurn;
+  }
+
+  /** Call it often while no gate asks for the changes, so that the system's queue does not overflow. */
+  readEvents(): void {
+    this.#watcher.read();
   }
 
   rescan(): void {
@@ -110,21 +158,13 @@ export class FolderReader implements Changes {
     this.#chores.add(chore);
   }
 
-  /** Rule 30: finds a write for which the system has made no event. */
-  audit(item: Item): void {
-    const [path] = item.entry.paths;
-    if (item.entry.kind !== 'file' || path === undefined || this.databases.has(path)) return;
-    if (hasStamp(item, statAt(this.#parts.root, path))) return;
-    this.#files.suspects.add(item);
-    this.#watcher.mark(path, 'changed');
-  }
-
-  /** Call it now and then. While nothing changes, it lets the stamps of the last batch become old enough for a scan. */
-  async noteQuiet(): Promise<void> {
-    const at = Date.now();
-    await this.#watcher.barrier();
-    if (this.#watcher.hasEvents && this.#watcher.isQuiet && !this.#isTaking && !this.#failure)
-      this.#surveyor.quietAtMs = at;
+  /** Rule 30. */
+  audit(items: readonly Item[]): void {
+    const auditAll = (): void => {
+      for (const item of items) audit(item, this.#audited);
+    };
+    if (this.#isTaking) this.beforeNextBatch(auditAll);
+    else if (this.#failure === null) auditAll();
   }
 
   async *take(): AsyncGenerator<Part, void> {
@@ -160,11 +200,18 @@ export class FolderReader implements Changes {
   /** The tree is then that of the last committed batch, and has only the stamps that any later write has changed. */
   async close(): Promise<void> {
     this.fail(new Error('the folder is closed'));
-    this.#watcher.close();
+    const watcher = this.#watcher;
+    watcher.read();
+    watcher.close();
     this.#resume?.();
     this.batch.close();
+    this.#open.close();
+    this.#files.close();
+    // There, a store through a map changes no time, and a file may have been opened under a name that is not known yet.
+    const mayMissStores = this.#parts.fileSystem?.showsStores === false && !watcher.isQuiet;
     for (const item of this.#parts.tree.items.values())
-      if (item.changedNs !== null && !this.#surveyor.isOld(item.changedNs)) item.changedNs = null;
+      if (item.changedNs !== null && (mayMissStores || !this.#open.isOld(item.changedNs)))
+        item.changedNs = null;
     await this.databases.close();
   }
 
@@ -173,14 +220,19 @@ export class FolderReader implements Changes {
     const watcher = this.#watcher;
     try {
       const begunAtMs = Date.now();
-      yield* this.#readChanged(!watcher.hasEvents && round === 1);
+      watcher.read();
+      yield* this.#paced(this.#readChanged(!watcher.hasEvents && round === 1, false));
       const isAtOneMoment = databases.mark();
       const { changes } = this.batch;
-      if (watcher.hasEvents) await watcher.barrier();
-      else yield* this.#readChanged(true);
+      watcher.read();
+      if (!isAtOneMoment || !watcher.isQuiet) return false;
+      if (this.#open.count > 0 || !watcher.hasEvents) {
+        yield* this.#paced(this.#readChanged(!watcher.hasEvents, true));
+        watcher.read();
+      }
       this.#checkIsOpen();
-      if (!isAtOneMoment || !watcher.isQuiet || changes !== this.batch.changes) return false;
-      this.#surveyor.quietAtMs = begunAtMs;
+      if (!watcher.isQuiet || changes !== this.batch.changes) return false;
+      this.#open.quietAtMs = begunAtMs;
       for await (const part of databases.take()) yield* this.#staged([part]);
       return true;
     } catch (error) {
@@ -194,17 +246,28 @@ export class FolderReader implements Changes {
     }
   }
 
-  async *#readChanged(mustScan: boolean): AsyncGenerator<Part, void> {
+  /** @param checksOpen Otherwise it reads only those open files of which it knows that they may have changed. */
+  *#readChanged(mustScan: boolean, checksOpen: boolean): ReadSteps {
     const watcher = this.#watcher;
+    yield* this.#open.markChanged(checksOpen);
     const scans = mustScan || watcher.isBlind;
     if (!scans && watcher.isQuiet) return;
-    if (watcher.isBlind) await watcher.reset();
+    watcher.isBlind = false;
+    yield* this.#surveyor.readChanged(scans);
+  }
+
+  async *#paced(steps: ReadSteps): AsyncGenerator<Part, void> {
     this.#checkIsOpen();
     const pace = new Pace();
-    for (const step of this.#surveyor.readChanged(scans)) {
+    for (const step of steps) {
+      if (step instanceof Promise) await step;
       if (step === 'land' || this.batch.isFull)
         yield* this.#staged(this.batch.stage(step === 'land'));
-      if (pace.isDue) await pace.rest();
+      if (pace.isDue) {
+        await pace.rest();
+        // The launcher's own listings make events too.
+        this.#watcher.read();
+      }
       this.#checkIsOpen();
     }
   }
@@ -229,7 +292,7 @@ export class FolderReader implements Changes {
       for (const item of items.values()) {
         if (wantsRecent !== (item.changedNs ?? since) >= since) continue;
         if (performance.now() > until) return;
-        this.audit(item);
+        audit(item, this.#audited);
         yield;
       }
   }
@@ -257,6 +320,18 @@ export class FolderReader implements Changes {
         if (isIgnored(isFolder ? parentOf(path) : path)) this.#watcher.mark(path, 'renamed');
         else if (isFolder && !isIgnored(path)) this.#watcher.watch(path);
       }
+  }
+
+  #noteUse(path: Path, use: 'opened' | 'closed'): void {
+    if (this.databases.has(path)) return;
+    const item = this.#parts.tree.at(path);
+    if (item?.entry.kind === 'file') {
+      this.#files.opened(item);
+      if (use === 'closed') this.#open.closedBySome(item);
+    } else if (!this.#watcher.covers(path) && this.#matters(path, 'changed')) {
+      // A new name can be opened before its own event is queued.
+      this.#watcher.mark(path, 'changed');
+    }
   }
 
   #matters(path: Path, change: Change): boolean {

@@ -66,7 +66,7 @@ function lastCode(): string {
   return getSystemErrorName(-ffi.getInt32(errno));
 }
 
-function lastError(syscall: string, path?: string): NodeJS.ErrnoException {
+function lastError(syscall: string, path = ''): NodeJS.ErrnoException {
   const code = lastCode();
   return Object.assign(new Error(`${code}: ${syscall} has failed`), { code, syscall, path });
 }

@@ -26,6 +26,7 @@ import { removeAll, statOf } from '../file/sqlite-files.ts';
 import type { DatabaseFile, PathCost, StoredPages } from '../launcher/site.ts';
 import { writerIn } from '../process/open-files.ts';
 import type { Batch } from '../state/page-writer.ts';
+import { type FileSystem, testFileSystem } from './file-system.ts';
 import {
   contentsOf,
   foldersOf,
@@ -56,6 +57,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   readonly isFolder = true;
   readonly database: string | undefined;
   readonly layout: Layout;
+  readonly fileSystem: FileSystem | null;
   readonly costs = new PathCosts();
   readonly problems = new FolderProblems();
   /** What write() has put at the path. Null once the folder has left it. */
@@ -73,6 +75,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     super(layout.path, '', log, layout.isIgnored);
     this.layout = layout;
     this.database = layout.databases[0];
+    this.fileSystem = testFileSystem(this.folder);
     // Otherwise a launcher that starts beside this one would take it for its own earlier one (rule 29).
     if (!fs.existsSync(this.recordPath)) this.record.write({ cluster: 0, isFolder: true });
     // The launcher's folder may come from the time of a single file.

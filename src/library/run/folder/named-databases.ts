@@ -106,6 +106,7 @@ export class NamedDatabases implements Reserved {
     }
     this.#followed.set(path, { item, reader, inodes });
     this.#reserve(path);
+    surveyor.release(item);
     for (const end of ENDS.slice(1)) surveyor.unname(path + end);
     this.takeAccess();
   }

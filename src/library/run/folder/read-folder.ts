@@ -10,7 +10,7 @@ import { writerIn } from '../process/open-files.ts';
 import type { Part } from '../state/page-writer.ts';
 import { FolderReader } from './folder-reader.ts';
 import { type Layout, pathIn } from './layout.ts';
-import { systemQueueSize } from './watcher.ts';
+import { IS_LINUX } from './linux.ts';
 
 export interface FolderSource {
   readonly layout: Layout;
@@ -35,8 +35,17 @@ export async function* readFolder(given: FolderSource): AsyncGenerator<Part, voi
   const root = source === layout.path ? undefined : (tree.at('')?.entry as FolderEntry | undefined);
   const reader = new FolderReader({
     rootAccess: root && { mode: root.mode, uid: root.uid, gid: root.gid },
-    ...{ root: source, tree, isIgnored, log, queueSize: systemQueueSize() },
-    ...{ readBlocks: stored.stagedBlocks, onlyAppends: () => false, suspend() {}, onCost() {} },
+    root: source,
+    tree,
+    isIgnored,
+    log,
+    hasEvents: IS_LINUX,
+    fileSystem: null,
+    readBlocks: stored.stagedBlocks,
+    appendCheckOf: () => null,
+    suspend() {},
+    onCost() {},
+    onUnreported() {},
     onChanged(round) {
       // A hard link of the cluster that the folder lacks takes a second round.
       if (round > 1) throw new Error(`a program writes to ${source}. Stop it first`);

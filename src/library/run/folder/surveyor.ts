@@ -15,10 +15,8 @@ import { hasStamp, type Item, inodeOf } from '../copy/tree.ts';
 import type { ReadSteps } from './block-comparer.ts';
 import { BLOCK_BYTES, type FileReader } from './file-reader.ts';
 import type { NextBatch } from './next-batch.ts';
+import type { OpenFiles } from './open-files.ts';
 import type { Change, Watcher } from './watcher.ts';
-
-/** The coarsest clock of a file system. A write in the same tick as an earlier one leaves the file's times as they are. */
-const TICK_MS = 2000;
 
 /** The files that only SQLite may open (rule 7). */
 export interface Reserved {
@@ -32,6 +30,7 @@ export interface SurveyorParts {
   readonly batch: NextBatch;
   readonly watcher: Watcher;
   readonly files: FileReader;
+  readonly open: OpenFiles;
   readonly reserved: Reserved;
   /** Takes the place of the folder's own. */
   readonly rootAccess: Access | undefined;
@@ -39,8 +38,6 @@ export interface SurveyorParts {
 }
 
 export class Surveyor {
-  /** The last time by which every change had been read. */
-  quietAtMs = Date.now();
   readonly #parts: SurveyorParts;
   readonly #byInode = new Map<bigint, Item>();
   /** Only files with several names. */
@@ -50,11 +47,6 @@ export class Surveyor {
     this.#parts = parts;
     for (const item of parts.batch.tree.items.values())
       if (item.entry.kind === 'file' && item.inode !== null) this.#byInode.set(item.inode, item);
-  }
-
-  /** Whether any write after `timeNs` has either changed the file's times or been read. */
-  isOld(timeNs: bigint): boolean {
-    return Number(timeNs / 1_000_000n) < this.quietAtMs - TICK_MS;
   }
 
   *readChanged(scans: boolean): ReadSteps {
@@ -104,8 +96,14 @@ export class Surveyor {
     batch.set(item.id, { ...item.entry, paths });
   }
 
-  forget(item: Item): void {
+  /** Only SQLite may open the file from now on. */
+  release(item: Item): void {
     this.#parts.watcher.retire(item);
+    this.#parts.files.forget(item);
+  }
+
+  forget(item: Item): void {
+    this.release(item);
     if (item.inode !== null && this.#byInode.get(item.inode) === item)
       this.#byInode.delete(item.inode);
   }
@@ -116,7 +114,7 @@ export class Surveyor {
   }
 
   *#examine(path: Path, why: Change | 'listed'): ReadSteps {
-    const { root, reserved, files, watcher, isIgnored } = this.#parts;
+    const { root, reserved, files, open, watcher, isIgnored } = this.#parts;
     if (reserved.has(path)) return;
     yield;
     const stat = statAt(root, path);
@@ -129,7 +127,10 @@ export class Surveyor {
       // A write under a name that is ignored or outside the folder makes no event in any watched folder.
       if (stat.nlink > item.entry.paths.length) watcher.watchFile(item, path);
       else watcher.retire(item);
-      if (why === 'listed' && hasStamp(item, stat) && this.isOld(stat.ctimeNs)) return;
+      // No event has shown who has opened the file before it got this name, or before its folder was watched.
+      if (why !== 'changed') files.opened(item);
+      const isKnown = hasStamp(item, stat) && open.isOld(stat.ctimeNs) && open.isTrusted(item);
+      if (why === 'listed' && isKnown) return open.closeIfUnused(item);
       const hasOtherNames = stat.nlink > 1 || item.entry.paths.length > 1;
       if ((yield* files.read(path, item, stat)) && hasOtherNames) this.#readInRound.add(item);
       return;
@@ -149,10 +150,8 @@ export class Surveyor {
     const hasSameInode = item.inode === inodeOf(stat);
     if (path === '' && item.inode !== null && !hasSameInode) throw replacedError(root);
     item.inode = inodeOf(stat);
-    // Inodes are used again at once, so only its birth shows that it is still the folder that is watched.
-    const isSame = why === 'changed' || (stat.birthtimeNs > 0n && this.isOld(stat.birthtimeNs));
-    const isKnown = hasSameInode && isSame && (watcher.has(path) || !watcher.hasEvents);
-    if (isKnown && why !== 'listed') return;
+    // A folder that was renamed, even there and back, has had events under another path.
+    if (why === 'changed' && hasSameInode && (watcher.has(path) || !watcher.hasEvents)) return;
     const known = [...batch.tree.childrenOf(path).keys()];
     if (isIgnored(path)) {
       for (const child of known) this.unname(child);

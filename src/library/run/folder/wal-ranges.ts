@@ -1,10 +1,11 @@
-// Rule 26: the part of a `-wal` that can have changed, for a database that no --file names. Under one header, SQLite changes
+// Rule 26: the part of a `-wal` that can have changed, for a database that no --file names and that SQLite is using. Under one header, SQLite changes
 // no frame that its index has counted, and ignores all frames from the first one with another salt on.
 
 import * as fs from 'node:fs';
 import { type FileEntry, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
 import type { Item } from '../copy/tree.ts';
-import { HEADER_BYTES, readPosition, type WalPosition } from '../wal/wal-index.ts';
+import { HEADER_BYTES, OPEN_LOCK_BYTE, readPosition, type WalPosition } from '../wal/wal-index.ts';
+import { IS_LINUX, isByteLocked } from './linux.ts';
 
 /** The last bit gives the byte order of the checksums. */
 const MAGIC = 0x377f0683;
@@ -19,7 +20,7 @@ export class WalRanges {
     this.#root = root;
   }
 
-  /** The caller must then store these bytes. Null unless the file is a WAL with an index. */
+  /** The caller must then store these bytes. Null unless the file is a WAL whose index SQLite has locked, unlike an upload. */
   rangeOf(path: Path, item: Item, file: number, size: number): { from: number; to: number } | null {
     const known = this.#known.get(item);
     this.#known.delete(item);
@@ -53,7 +54,7 @@ export class WalRanges {
         locate(this.#root, path),
         fs.constants.O_RDONLY | fs.constants.O_NONBLOCK,
       );
-      return readPosition(index);
+      return IS_LINUX && isByteLocked(index, OPEN_LOCK_BYTE) ? readPosition(index) : null;
     } catch {
       return null;
     } finally {

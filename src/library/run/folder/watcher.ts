@@ -1,34 +1,50 @@
-// Rules 22 and 23: learns which paths of a folder have changed. Linux queues an inotify event inside the system call that
-// makes the change, so the event is in the queue before the application can write an answer.
-//
-// libuv drops the kernel's notice of an overflow. But it empties the queue in one turn of the event loop, and a queue that
-// has overflowed was full. So a turn with fewer events than the queue holds has lost none. Nothing else in this thread may
-// use fs.watch(), and no watcher is closed without a scan, because the events of either would not be counted.
+// Rules 22 and 23: learns which paths of a folder were opened or changed. Linux queues an inotify event inside the system call
+// that causes it, so the event is in the queue before the application can write an answer.
 
 import * as fs from 'node:fs';
 import { hasCode } from '../../../core/base/files.ts';
-import { childOf, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
+import { childOf, locate, type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
 import type { Item } from '../copy/tree.ts';
+import { addWatch, openInotify, readEvents, removeWatch } from './linux.ts';
 
-const QUEUE_SETTING = '/proc/sys/fs/inotify/max_queued_events';
-const RETIRED_MAX = 4096;
+const IN = {
+  modify: 0x2,
+  attributes: 0x4,
+  closeWrite: 0x8,
+  open: 0x20,
+  /** Moved away, moved here, created and deleted. */
+  name: 0x3c0,
+  /** The watched file or folder itself was deleted or moved. */
+  self: 0xc00,
+  overflow: 0x4000,
+  /** The watch has ended. */
+  ignored: 0x8000,
+  onlyFolder: 0x1000000,
+  dontFollow: 0x2000000,
+  excludeUnlinked: 0x4000000,
+  isFolder: 0x40000000,
+};
+const FILE_MASK = IN.modify | IN.attributes | IN.closeWrite | IN.open | IN.dontFollow;
+const FOLDER_MASK = FILE_MASK | IN.name | IN.self | IN.onlyFolder | IN.excludeUnlinked;
+/** The layout of `struct inotify_event`. The name is padded with zeros. */
+const EVENT = { mask: 4, nameLength: 12, name: 16, bytesMax: 16 + 272 };
+const BUFFER_BYTES = 64 * 1024;
+/** About twice the system's default queue. A writer that is faster than the launcher must not keep it from its peers. */
+const BUFFERS_MAX = 16;
+/** After so many bytes of events, the queue is read again soon, so that it does not overflow between two answers. */
+const BUSY = { bytes: 4096, againMs: 2 };
 const FILES_MAX = 4096;
-/** Fewer events stay in the count for the next turn. That only makes it too high, and saves an immediate for each write. */
-const EVENTS_CARRIED = 64;
-const CHANGES = { rename: 'renamed', change: 'changed' } as const;
 
 /** `renamed` if a name may have been created, removed or moved. */
 export type Change = 'renamed' | 'changed';
 
 export interface WatcherParts {
   readonly root: string;
-  /** The number of events that the system queues. Null if it has no such queue, so that each answer needs a scan. */
-  readonly queueSize: number | null;
+  /** False on a system without inotify, where each answer needs a scan. */
+  readonly hasEvents: boolean;
   matters(path: Path, change: Change): boolean;
-}
-
-export function systemQueueSize(): number | null {
-  return fs.existsSync(QUEUE_SETTING) ? Number(fs.readFileSync(QUEUE_SETTING, 'latin1')) : null;
+  /** A process has opened the file at this path, or has closed it after it could write. */
+  onUse(path: Path, use: 'opened' | 'closed'): void;
 }
 
 export class Watcher {
@@ -36,22 +52,36 @@ export class Watcher {
   isBlind = false;
   #dirty = new Map<Path, Change>();
   readonly #parts: WatcherParts;
-  readonly #watchers = new Map<Path | Item, fs.FSWatcher>();
+  #descriptor: number | null = null;
+  readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
+  /** Each watch is for the folder at a path, or for a file. */
+  readonly #watches = new Map<Path | Item, number>();
+  readonly #keys = new Map<number, Path | Item>();
   #fileCount = 0;
-  readonly #retired = new Set<fs.FSWatcher>();
-  #eventsInTurn = 0;
-  #barrier: Promise<void> | null = null;
+  #again: NodeJS.Timeout | undefined;
 
   constructor(parts: WatcherParts) {
     this.#parts = parts;
+    if (parts.hasEvents) this.#descriptor = this.#withinLimits(openInotify);
   }
 
   get hasEvents(): boolean {
-    return this.#parts.queueSize !== null;
+    return this.#parts.hasEvents;
   }
 
+  /** As of the last read(). */
   get isQuiet(): boolean {
     return this.#dirty.size === 0 && !this.isBlind;
+  }
+
+  /** Whether the next batch will look at this path anyway. */
+  covers(path: Path): boolean {
+    if (this.isBlind || this.#dirty.has(path)) return true;
+    for (let folder = path; folder !== '';) {
+      folder = parentOf(folder);
+      if (this.#dirty.get(folder) === 'renamed') return true;
+    }
+    return false;
   }
 
   mark(path: Path, change: Change): void {
@@ -65,88 +95,121 @@ export class Watcher {
     return dirty;
   }
 
-  /** Resolves once the event of every change before the call has arrived: a whole poll phase lies between two immediates. */
-  barrier(): Promise<void> {
-    this.#barrier ??= new Promise(resolve =>
-      setImmediate(() => {
-        this.#barrier = null;
-        setImmediate(resolve);
-      }),
-    );
-    return this.#barrier;
+  /** Takes in the events of everything that has happened before the call, or becomes blind. */
+  read(): void {
+    if (this.#descriptor === null) return;
+    for (let buffers = 0; buffers < BUFFERS_MAX; buffers++) {
+      const bytes = readEvents(this.#descriptor, this.#buffer);
+      if (bytes >= BUSY.bytes) this.#readAgainSoon();
+      this.#takeEvents(bytes);
+      // The system returns every queued event that fits.
+      if (bytes <= BUFFER_BYTES - EVENT.bytesMax) return;
+    }
+    this.isBlind = true;
   }
 
   has(key: Path | Item): boolean {
-    return this.#watchers.has(key);
+    return this.#watches.has(key);
   }
 
   /** Call it before the folder is listed. If the folder has gone, its parent reports that. */
   watch(folder: Path): void {
-    const { matters } = this.#parts;
-    this.retire(folder);
-    this.#watch(folder, folder, (name, change) => {
-      const path = childOf(folder, name);
-      if (this.#dirty.get(path) !== change && matters(path, change)) this.mark(path, change);
-    });
+    this.#watch(folder, folder, FOLDER_MASK);
   }
 
-  /** A file's own watcher reports a write under any of its names. Call it before the file is read. */
+  /** A file's own watch reports its use under any name. Call it before the file is read. */
   watchFile(item: Item, path: Path): void {
     // A backup by hard links gives every file another name.
-    if (this.#watchers.has(item) || this.#fileCount >= FILES_MAX) return;
-    this.#watch(item, path, (_, change) => {
-      // It may have ended with the file, whose inode can then be used again.
-      if (change === 'renamed') this.retire(item);
-      for (const one of item.entry.paths.slice(0, 1)) this.mark(one, 'changed');
-    });
-    if (this.#watchers.has(item)) this.#fileCount++;
+    if (!this.#watches.has(item) && this.#fileCount < FILES_MAX) this.#watch(item, path, FILE_MASK);
   }
 
-  #watch(key: Path | Item, path: Path, onEvent: (name: string, change: Change) => void): void {
-    if (!this.hasEvents) return;
-    const { root } = this.#parts;
+  retire(key: Path | Item): void {
+    const watch = this.#watches.get(key);
+    if (watch === undefined) return;
+    this.#forget(watch);
+    removeWatch(this.#descriptor!, watch);
+  }
+
+  close(): void {
+    clearTimeout(this.#again);
+    if (this.#descriptor !== null) fs.closeSync(this.#descriptor);
+    this.#descriptor = null;
+    this.#watches.clear();
+    this.#keys.clear();
+  }
+
+  #watch(key: Path | Item, path: Path, mask: number): void {
+    const descriptor = this.#descriptor;
+    if (descriptor === null) return;
+    const at = locate(this.#parts.root, path);
+    let watch: number;
     try {
-      const watcher = fs.watch(locate(root, path), { encoding: 'latin1' }, (type, name) => {
-        this.#count();
-        if (!this.#retired.has(watcher)) onEvent(name!, CHANGES[type]);
-      });
-      watcher.on('error', () => (this.isBlind = true));
-      this.#watchers.set(key, watcher);
+      watch = this.#withinLimits(() => addWatch(descriptor, at, mask));
     } catch (error) {
-      if (path !== '' && hasCode(error, 'ENOENT', 'ENOTDIR')) return;
+      if (path === '' || !hasCode(error, 'ENOENT', 'ENOTDIR')) throw error;
+      return this.retire(key);
+    }
+    if (this.#watches.get(key) === watch) return;
+    this.retire(key);
+    // A folder that was renamed keeps its watch.
+    this.#forget(watch);
+    this.#watches.set(key, watch);
+    this.#keys.set(watch, key);
+    if (typeof key !== 'string') this.#fileCount++;
+  }
+
+  #forget(watch: number): void {
+    const key = this.#keys.get(watch);
+    if (key === undefined) return;
+    this.#keys.delete(watch);
+    this.#watches.delete(key);
+    if (typeof key !== 'string') this.#fileCount--;
+  }
+
+  #withinLimits(call: () => number): number {
+    try {
+      return call();
+    } catch (error) {
       if (!hasCode(error, 'ENOSPC', 'EMFILE')) throw error;
       const setting = error.code === 'ENOSPC' ? 'max_user_watches' : 'max_user_instances';
       throw new Error(
-        `the launcher can't watch more than ${this.#watchers.size} folders of ${root}. Raise the setting fs.inotify.${setting} of the machine with sysctl, or give folders that may be lost to --ignore`,
+        `the launcher can't watch more than ${this.#watches.size} folders of ${this.#parts.root}. Raise the setting fs.inotify.${setting} of the machine with sysctl, or give folders that may be lost to --ignore`,
       );
     }
   }
 
-  /** Its events are still counted. */
-  retire(key: Path | Item): void {
-    const watcher = this.#watchers.get(key);
-    if (watcher === undefined) return;
-    this.#watchers.delete(key);
-    if (typeof key !== 'string') this.#fileCount--;
-    if (this.#retired.add(watcher).size > RETIRED_MAX) this.isBlind = true;
+  #readAgainSoon(): void {
+    this.#again ??= setTimeout(() => {
+      this.#again = undefined;
+      this.read();
+    }, BUSY.againMs).unref();
   }
 
-  /** The caller must then watch and scan everything. */
-  async reset(): Promise<void> {
-    this.close();
-    await this.barrier();
-    this.isBlind = false;
+  #takeEvents(bytes: number): void {
+    const buffer = this.#buffer;
+    for (let at = 0; at < bytes;) {
+      const start = at + EVENT.name;
+      const length = buffer.readUInt32LE(at + EVENT.nameLength);
+      const name = length === 0 ? null : buffer.toString('latin1', start, buffer.indexOf(0, start));
+      this.#takeEvent(buffer.readInt32LE(at), buffer.readUInt32LE(at + EVENT.mask), name);
+      at = start + length;
+    }
   }
 
-  close(): void {
-    for (const watcher of [...this.#watchers.values(), ...this.#retired]) watcher.close();
-    this.#watchers.clear();
-    this.#retired.clear();
-    this.#fileCount = 0;
-  }
-
-  #count(): void {
-    if (++this.#eventsInTurn === EVENTS_CARRIED) setImmediate(() => (this.#eventsInTurn = 0));
-    if (this.#eventsInTurn >= this.#parts.queueSize!) this.isBlind = true;
+  #takeEvent(watch: number, mask: number, name: string | null): void {
+    if (mask & IN.overflow) this.isBlind = true;
+    const key = this.#keys.get(watch);
+    if (key === undefined) return;
+    if (mask & IN.ignored) this.#forget(watch);
+    const own = typeof key === 'string' ? key : key.entry.paths[0];
+    if (own === undefined) return;
+    const path = name === null ? own : childOf(own, name);
+    if (mask & (IN.open | IN.closeWrite)) {
+      if (!(mask & IN.isFolder)) this.#parts.onUse(path, mask & IN.open ? 'opened' : 'closed');
+      return;
+    }
+    const change = mask & (IN.modify | IN.attributes) ? 'changed' : 'renamed';
+    if (this.#dirty.get(path) !== change && this.#parts.matters(path, change))
+      this.mark(path, change);
   }
 }

@@ -17,7 +17,7 @@ test.each([1, 2, 3].flatMap(seed => [false, true].map(settles => ({ seed, settle
       state.confirmedSince = Math.max(state.confirmedSince, begunAt);
       ended();
     };
-    // As with a folder's events, callers share a wait until it begins, and a write shows only after a later wait.
+    // Callers share a wait until it begins, and a write shows only after a later wait.
     let [seen, open] = [0, null as Promise<void> | null];
     const awaitEvents = async () => {
       await later();
@@ -27,7 +27,7 @@ test.each([1, 2, 3].flatMap(seed => [false, true].map(settles => ({ seed, settle
       seen = Math.max(seen, written);
     };
     const changes = {
-      ...(settles && { settle: () => (open ??= awaitEvents()) }),
+      ...(settles && { sharedLook: () => (open ??= awaitEvents()) }),
       get hasChanges() {
         return (settles ? seen : state.written) > state.taken;
       },

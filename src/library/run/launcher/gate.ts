@@ -33,7 +33,7 @@ export class Gate {
   readonly #batches = { wanted: 0, taken: 0, committed: 0 };
   readonly #rounds = { wanted: 0, begun: 0, confirmed: 0 };
   #waiters: Waiter[] = [];
-  /** The pieces that wait for the same events share one look at the changes. */
+  /** The pieces of one turn share a costly look at the changes. */
   #shared: { readonly settled: Promise<void>; readonly batch: Promise<number> } | null = null;
   #isWriting = false;
   #isConfirming = false;
@@ -70,7 +70,7 @@ export class Gate {
 
   /** Returns null if what the application has sent so far may pass now, and otherwise a promise. Both can fail. */
   pass(ticket: Ticket = CONFIRMED): Promise<void> | null {
-    const settled = this.#parts.changes.settle?.();
+    const settled = this.#parts.changes.sharedLook?.();
     if (settled === undefined) return this.#passWith(this.#look(), ticket);
     if (this.#shared?.settled !== settled)
       this.#shared = { settled, batch: settled.then(() => this.#look()) };

@@ -139,8 +139,8 @@ export interface Application {
 }
 
 export interface Changes {
-  /** Rule 22: if it is there, `hasChanges` covers only what has happened before a call of it that has resolved. */
-  settle?(): Promise<void>;
+  /** Rule 24: while `hasChanges` is costly, returns a promise after which one look serves all callers so far. */
+  sharedLook?(): Promise<void> | undefined;
   /** Rule 30: the next batch also has the changes for which there was no event. */
   rescan?(): void;
   /** Whether the application has committed anything that is in no batch yet. Throws if the file can't be followed. */

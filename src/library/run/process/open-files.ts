@@ -2,15 +2,18 @@
 
 import * as fs from 'node:fs';
 import { isInside } from '../../../core/base/system-path.ts';
+import { inodeOf } from '../copy/tree.ts';
 import { allProcesses, openFilesOf, textOf } from './process-list.ts';
 
 const DELETED = ' (deleted)';
+const WRITING = fs.constants.O_WRONLY | fs.constants.O_RDWR;
+/** A descriptor that can read could also be mapped. */
+const APPENDING = fs.constants.O_WRONLY | fs.constants.O_APPEND;
+const MODES = WRITING | fs.constants.O_APPEND;
 
 export interface Written {
   readonly pid: number;
   readonly path: string;
-  /** Those of open(). */
-  readonly flags: number;
 }
 
 /** One for each descriptor that is open for writing. */
@@ -21,9 +24,7 @@ export function writtenBy(
   return pids.flatMap(pid =>
     openFilesOf(pid).flatMap(([descriptor, path]) => {
       if (!path.startsWith('/') || path.endsWith(DELETED) || !matters(path)) return [];
-      const octal = /^flags:\s+(\d+)/m.exec(textOf(pid, `fdinfo/${descriptor}`))?.[1] ?? '0';
-      const flags = Number.parseInt(octal, 8);
-      return flags & (fs.constants.O_WRONLY | fs.constants.O_RDWR) ? [{ pid, path, flags }] : [];
+      return flagsOf(pid, descriptor) & WRITING ? [{ pid, path }] : [];
     }),
   );
 }
@@ -34,10 +35,38 @@ export function writerIn(root: string, isIgnored: (path: string) => boolean): Wr
   return writtenBy(others, path => isInside(path, root) && !isIgnored(path))[0];
 }
 
-/** The files that these processes can write through memory. */
-export function sharedMappingsOf(pids: readonly number[]): string[] {
-  const matches = pids.flatMap(pid => [
-    ...textOf(pid, 'maps').matchAll(/^\S+ .w.s [^/\n]+(\/.*)$/gm),
-  ]);
-  return matches.map(([, path]) => path!).filter(path => !path.endsWith(DELETED));
+/** Whether the same descriptors can still only append. */
+export type AppendCheck = () => boolean;
+
+/**
+ * Null unless these processes have the file open for writing, can only append to it, and have not mapped it. Also null if one of
+ * them can't be inspected. The file is identified by its inode, because a process may know it under another path.
+ */
+export function appendCheckOf(pids: readonly number[], inode: bigint): AppendCheck | null {
+  try {
+    const writers = pids.flatMap(pid => writersOf(pid, inode));
+    const onlyAppend = (): boolean =>
+      writers.every(({ pid, descriptor }) => (flagsOf(pid, descriptor) & MODES) === APPENDING);
+    const isMapped = (pid: number): boolean =>
+      fs.readFileSync(`/proc/${pid}/maps`, 'latin1').includes(` ${BigInt.asUintN(64, inode)} `);
+    return writers.length > 0 && onlyAppend() && !pids.some(isMapped) ? onlyAppend : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Throws if the process may not be inspected. */
+function writersOf(pid: number, inode: bigint): { pid: number; descriptor: string }[] {
+  const descriptors = fs.readdirSync(`/proc/${pid}/fd`).filter(descriptor => {
+    const options = { bigint: true, throwIfNoEntry: false } as const;
+    const stat = fs.statSync(`/proc/${pid}/fd/${descriptor}`, options);
+    return stat !== undefined && inodeOf(stat) === inode && flagsOf(pid, descriptor) & WRITING;
+  });
+  return descriptors.map(descriptor => ({ pid, descriptor }));
+}
+
+/** Those of open(), or 0 if the descriptor has gone. */
+function flagsOf(pid: number, descriptor: string): number {
+  const octal = /^flags:\s+(\d+)/m.exec(textOf(pid, `fdinfo/${descriptor}`))?.[1] ?? '0';
+  return Number.parseInt(octal, 8);
 }

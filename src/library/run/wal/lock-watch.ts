@@ -4,9 +4,8 @@
 
 import { descriptorsOf, hasMapped, isForkWithoutExec, locksByte } from '../process/process-list.ts';
 import type { Locks } from './lock-guard.ts';
+import { OPEN_LOCK_BYTE } from './wal-index.ts';
 
-/** It follows the eight locks of sqlite.org/walformat.html. */
-const OPEN_LOCK_BYTE = 128;
 const LOOKS = 16;
 
 export class LockWatch implements Locks {

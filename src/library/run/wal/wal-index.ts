@@ -19,6 +19,8 @@ export interface WalPosition extends FileSize {
 
 /** Of the WAL, of each of its frames, and of its index. */
 export const HEADER_BYTES = { wal: 32, frame: 24, index: 48 };
+/** SQLite locks this byte while it has the index mapped. It follows the eight locks of sqlite.org/walformat.html. */
+export const OPEN_LOCK_BYTE = 128;
 const AT = { isInit: 12, pageSize: 14, frames: 16, pageCount: 20, salt: 32, checksum: 40 };
 const COPIED_AT = 96;
 const ATTEMPTED_AT = 128;

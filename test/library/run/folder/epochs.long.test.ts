@@ -3,10 +3,16 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { BlockComparer } from '../../../../src/library/run/folder/block-comparer.ts';
 import { FolderAttachment } from '../../../../src/library/run/folder/folder-attachment.ts';
 import { layoutOf } from '../../../../src/library/run/folder/layout.ts';
+import { mapFile } from '../../../../src/library/run/folder/linux.ts';
 import { LocalFolder } from '../../../../src/library/run/folder/local-folder.ts';
+import { OpenFiles } from '../../../../src/library/run/folder/open-files.ts';
+import { Watcher } from '../../../../src/library/run/folder/watcher.ts';
 import { Dice } from '../../../support/dice.ts';
 import { IS_PROOF } from '../../../support/proof.ts';
 import { NEVER, oneNode, openGate } from './one-node.ts';
@@ -54,7 +60,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     async seed => {
       const dice = new Dice(seed);
       const { folder, folders, open, start, current, rows } = await world();
-      const steps = stepsOf(seed, 5000, false);
+      const steps = stepsOf(seed, 5000, 'files');
       const change = (root: string) => {
         for (const { run } of steps.splice(0, dice.between(1, 30))) run(root, null as never);
       };
@@ -109,7 +115,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
   );
 
   test('sends no blocks for a rename, and reads only the new end of a file that is appended to', async () => {
-    const { folders, start, state, rows, current } = await world();
+    const { folders, start, rows, current } = await world();
     const { path } = folders[0];
     const run = await start(folders[0]);
     fs.mkdirSync(join(path, 'old'));
@@ -118,27 +124,31 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     fs.renameSync(join(path, 'old'), join(path, 'new'));
     await gate.pass();
     expect(rows(`number > 0 AND batch = ${current().batch}`)).toBe(0);
-    const reads = vi.spyOn(state, 'chunk');
-    const readsFor = async (change: () => void) => {
-      reads.mockClear();
+    using compared = vi.spyOn(BlockComparer.prototype, 'compare');
+    const isReadWhole = async (change: () => void) => {
+      compared.mockClear();
       change();
       await gate.pass();
-      return reads.mock.calls.length;
+      return compared.mock.calls.some(([, , , from]) => from === 0);
     };
     const appender = fs.openSync(join(path, 'new/log'), 'a');
-    expect(await readsFor(() => fs.writeSync(appender, 'line'))).toBeLessThan(4);
-    const patcher = fs.openSync(join(path, 'new/log'), 'r+');
-    const both = () => [fs.writeSync(patcher, 'patch', 2 ** 21), fs.writeSync(appender, 'line')];
-    expect(await readsFor(both)).toBeGreaterThan(19);
-    fs.closeSync(patcher);
+    const append = () => fs.writeSync(appender, 'line');
+    expect([await isReadWhole(append), await isReadWhole(append)]).toEqual([true, false]);
+    const patchBriefly = () => {
+      const patcher = fs.openSync(join(path, 'new/log'), 'r+');
+      fs.writeSync(patcher, 'patch', 2 ** 21);
+      fs.closeSync(patcher);
+      append();
+    };
+    expect([await isReadWhole(patchBriefly), await isReadWhole(append)]).toEqual([true, false]);
     const again = () => [
       fs.ftruncateSync(appender),
       fs.writeSync(appender, Buffer.alloc(6 * 2 ** 20, 2)),
     ];
-    expect(await readsFor(again)).toBeGreaterThan(19);
+    expect(await isReadWhole(again)).toBe(true);
     fs.closeSync(appender);
     expect(describeFolder(await folders[1].keep(current()))).toEqual(describeFolder(path));
-    expect(folders[0].costliestPaths()[0]).toMatchObject({ path: 'new/log', batches: 4 });
+    expect(folders[0].costliestPaths()[0]).toMatchObject({ path: 'new/log', batches: 6 });
   });
 
   test('a succession in a hurry still finds a file that was taken out of the copy', async () => {
@@ -206,6 +216,118 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     fs.writeFileSync(join(folder, 'outside'), 'new');
     await gate.passLast();
     expect(fs.readFileSync(join(await folders[1].keep(current()), 'file'), 'utf8')).toBe('new');
+  });
+
+  test('rule 30: the verdict names a file that has changed without an event, which is checked from then on', async () => {
+    const { folder, folders, start, current } = await world();
+    const { path, problems } = folders[0];
+    const run = await start(folders[0]);
+    for (const name of ['file', 'linked']) fs.writeFileSync(join(path, name), 'old');
+    const gate = await run.serve();
+    const writeUnseen = (text: string) => {
+      fs.linkSync(join(path, 'file'), join(folder, 'outside'));
+      fs.writeFileSync(join(folder, 'outside'), text);
+      fs.rmSync(join(folder, 'outside'));
+    };
+    const unreported = () => problems.all.filter(({ name }) => name === 'WRITE_UNREPORTED');
+    fs.linkSync(join(path, 'linked'), join(folder, 'backup'));
+    await gate.passLast();
+    expect(unreported()).toEqual([]);
+    writeUnseen('newer');
+    await gate.passLast();
+    expect(unreported()).toMatchObject([{ detail: expect.stringContaining(join(path, 'file')) }]);
+    await pause(120);
+    await gate.pass();
+    writeUnseen('newest');
+    await gate.pass();
+    expect(fs.readFileSync(join(await folders[1].keep(current()), 'file'), 'utf8')).toBe('newest');
+  });
+
+  test('rule 30: the audit lists the folders too', async () => {
+    const { folders, start, current } = await world();
+    const run = await start(folders[0]);
+    fs.writeFileSync(join(folders[0].path, 'gone'), '');
+    const gate = await run.serve();
+    {
+      using _ = vi.spyOn(Watcher.prototype, 'mark').mockReturnValue();
+      fs.renameSync(join(folders[0].path, 'gone'), join(folders[0].path, 'new'));
+      await gate.pass();
+    }
+    await gate.passLast();
+    expect(fs.readdirSync(await folders[1].keep(current()))).toEqual(['new']);
+    expect(folders[0].problems.all.map(({ name }) => name)).toContain('WRITE_UNREPORTED');
+  });
+
+  test('rule 24: stores into the lock tables of SQLite and LMDB cause no batch, unlike writes and other stores', async () => {
+    const { folders, start, current } = await world();
+    const at = (name: string) => join(folders[0].path, name);
+    const run = await start(folders[0]);
+    for (const name of ['data.mdb', 'lock.mdb', 'a.db', 'a.db-shm', 'alone-shm'])
+      fs.writeFileSync(at(name), Buffer.alloc(4096, 1));
+    const gate = await run.serve();
+    const causesBatch = async (change: () => void) => {
+      const { batch } = current();
+      change();
+      await gate.pass();
+      return current().batch > batch;
+    };
+    const storeInto = (name: string) => () => {
+      const file = fs.openSync(at(name), 'r+');
+      using map = mapFile(file, 4096);
+      map.bytes[0]!++;
+      fs.closeSync(file);
+    };
+    for (const name of ['lock.mdb', 'a.db-shm']) {
+      expect(await causesBatch(storeInto(name))).toBe(false);
+      expect(await causesBatch(() => fs.writeFileSync(at(name), 'an upload'))).toBe(true);
+    }
+    for (const name of ['data.mdb', 'alone-shm'])
+      expect(await causesBatch(storeInto(name))).toBe(true);
+  });
+
+  test('rule 24: a file that was only read leaves the open files without a comparison', async ({
+    skip,
+  }) => {
+    const { folders, start } = await world();
+    const { path, fileSystem } = folders[0];
+    if (!fileSystem!.showsStores || !fileSystem!.showsWriters) skip();
+    const run = await start(folders[0]);
+    const pages = Array.from({ length: 20 }, (_, i) => join(path, `${i}.html`));
+    for (const page of pages) fs.writeFileSync(page, page);
+    const gate = await run.serve();
+    await pause(60);
+    await gate.pass();
+    using compared = vi.spyOn(BlockComparer.prototype, 'compare');
+    using added = vi.spyOn(OpenFiles.prototype, 'add');
+    for (const page of pages) fs.readFileSync(page);
+    const writer = fs.openSync(pages[0]!, 'r+');
+    await gate.pass();
+    const open = added.mock.contexts[0] as OpenFiles;
+    await expect.poll(async () => (await gate.pass(), open.count)).toBe(1);
+    fs.closeSync(writer);
+    await expect.poll(async () => (await gate.pass(), open.count)).toBe(0);
+    expect(compared).not.toHaveBeenCalled();
+  });
+
+  test('rule 26: an uploaded WAL keeps all its bytes, and one that SQLite uses is read in part', async () => {
+    const { folder, folders, start, current } = await world();
+    const { path } = folders[0];
+    const gate = await (await start(folders[0])).serve();
+    const withShortWal = (file: string) => {
+      const db = new DatabaseSync(file);
+      db.exec(`PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT randomblob(200000);
+        PRAGMA wal_checkpoint(RESTART); CREATE TABLE u (n)`);
+      return db;
+    };
+    using _source = withShortWal(join(folder, 'source.db'));
+    for (const end of ['', '-shm', '-wal'])
+      fs.copyFileSync(join(folder, `source.db${end}`), join(path, `upload.db${end}`));
+    using _used = withShortWal(join(path, 'used.db'));
+    await gate.pass();
+    const kept = await folders[1].keep(current());
+    const isWhole = (name: string) =>
+      fs.readFileSync(join(kept, name)).equals(fs.readFileSync(join(path, name)));
+    expect([isWhole('upload.db-wal'), isWhole('used.db-wal')]).toEqual([true, false]);
   });
 
   test("keeps ignored files on their machine, and the user's empty folders through a failed start", async () => {

@@ -15,8 +15,8 @@ import { oneWriterDatabase } from '../../../../src/library/sqlite/machine/sqlite
 
 export const NEVER = new AbortController().signal;
 
-export async function oneNode() {
-  const folder = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'kontiki-folder-')));
+export async function oneNode(parent = tmpdir()) {
+  const folder = fs.realpathSync(fs.mkdtempSync(join(parent, 'kontiki-folder-')));
   const logger = { info() {}, warn() {}, error() {} };
   const cluster = new DevCluster(
     1,

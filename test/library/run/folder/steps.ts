@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { Dice } from '../../../support/dice.ts';
+import { allocate, at, unseenStep } from './unseen-writes.ts';
 
 /** Each name has its settings. Only the first two are given to --file. */
 export const DATABASES = {
@@ -24,21 +25,40 @@ const NAMES = ['a', 'b', 'c', '\xff d'];
 
 export interface Step {
   readonly database?: string;
+  /** It matters most while the launcher reads. */
+  readonly isRacing?: boolean;
   run(root: string, open: (name: string) => DatabaseSync): void;
 }
 
-const at = (root: string, path: string) => Buffer.from(`${root}/${path}`, 'latin1');
+/** `databases` and `all` need a process of their own. `all` adds maps and descriptors that last. */
+export type StepKinds = 'files' | 'databases' | 'all';
 
-export function stepsOf(seed: number, count: number, hasDatabases = true): Step[] {
+export function stepsOf(seed: number, count: number, kinds: StepKinds): Step[] {
   const dice = new Dice(seed);
+  const queued: Step[] = [];
   return Array.from({ length: count }, (): Step => {
-    if (!hasDatabases || dice.chance(0.8)) return { run: fileStep(dice) };
+    if (queued.length === 0 && dice.chance(0.015)) queued.push(...claimSteps(dice));
+    if (queued.length > 0) return queued.shift()!;
+    if (kinds === 'all' && dice.chance(0.3)) return { run: tolerant(unseenStep(dice, NAMES)) };
+    if (kinds === 'files' || dice.chance(0.8)) return { run: fileStep(dice) };
     const database = dice.pick(Object.keys(DATABASES));
     const bytes = dice.pick([10, 10, 9000, 40_000]);
     const after = dice.pick(['', '', '', 'PRAGMA wal_checkpoint', 'VACUUM']);
     const sql = `UPDATE counter SET value = value + 1, filler = randomblob(${bytes}); ${after}`;
     return { database, run: (_, open) => open(database).exec(sql) };
   });
+}
+
+/** Saves a file in a folder, renames the folder, and renames it back, as a program does that locks it that way. */
+function claimSteps(dice: Dice): Step[] {
+  const name = `project/${dice.between(0, 1e9)}`;
+  const calls: ((root: string) => void)[] = [
+    root => fs.mkdirSync(at(root, 'project')),
+    root => fs.closeSync(fs.openSync(at(root, name), 'wx')),
+    root => fs.renameSync(at(root, 'project'), at(root, 'claimed')),
+    root => fs.renameSync(at(root, 'claimed'), at(root, 'project')),
+  ];
+  return calls.map((call, i) => ({ run: tolerant(call), isRacing: i >= 2 }));
 }
 
 function fileStep(dice: Dice): (root: string) => void {
@@ -66,6 +86,8 @@ function fileStep(dice: Dice): (root: string) => void {
     ...[create, create, create, append, append, append, patch, patch, patch, rename, rename],
     root => withFile(root, file => fs.ftruncateSync(file, size)),
     root => withFile(root, file => fs.ftruncateSync(file, size)),
+    root => withFile(root, file => allocate(file, 0, 0, size + 1)),
+    root => withFile(root, file => allocate(file, 3, 4 * PAGE, PAGE)),
     root => fs.mkdirSync(at(root, path)),
     root => fs.mkdirSync(at(root, path)),
     root => fs.rmdirSync(at(root, path)),
@@ -75,6 +97,10 @@ function fileStep(dice: Dice): (root: string) => void {
     root => fs.symlinkSync(`nowhere/${mode}`, at(root, path)),
     root => fs.chmodSync(at(root, path), mode),
   ]);
+  return tolerant(call);
+}
+
+function tolerant(call: (root: string) => void): (root: string) => void {
   return root => {
     try {
       call(root);
@@ -109,7 +135,7 @@ export function describeFolder(root: string, { hasTimes = false } = {}): string[
 }
 
 /** The file has the number of steps that are wanted, and of those that are done. */
-function obey(root: string, seed: number, count: number, control: string): void {
+function obey(root: string, steps: readonly Step[], control: string): void {
   const databases = new Map<string, DatabaseSync>();
   for (const [name, settings] of Object.entries(DATABASES)) {
     const db = new DatabaseSync(`${root}/${name}`, { timeout: 60_000 });
@@ -117,18 +143,21 @@ function obey(root: string, seed: number, count: number, control: string): void 
       CREATE TABLE counter AS SELECT 0 AS value, 0 AS filler`);
     databases.set(name, db);
   }
-  const [file, steps] = [fs.openSync(control, 'r+'), stepsOf(seed, count)];
+  const file = fs.openSync(control, 'r+');
   const [wanted, sleeper] = [new Int32Array(1), new Int32Array(new SharedArrayBuffer(4))];
   const parent = process.ppid;
   for (let done = 0; process.ppid === parent;) {
     fs.writeSync(file, Int32Array.of(done), 0, 4, 4);
     fs.readSync(file, wanted, 0, 4, 0);
-    if (done < Math.min(wanted[0]!, count)) steps[done++]!.run(root, name => databases.get(name)!);
+    if (done < Math.min(wanted[0]!, steps.length))
+      steps[done++]!.run(root, name => databases.get(name)!);
     else Atomics.wait(sleeper, 0, 0, 1);
   }
 }
 
 if (import.meta.main) {
-  const [root, seed, count, control] = process.argv.slice(2) as [string, string, string, string];
-  obey(root, Number(seed), Number(count), control);
+  const [root = '', control = '', seed, count, kinds] = process.argv.slice(2);
+  const { uid } = fs.statSync(root);
+  if (uid !== process.geteuid!()) process.setuid!(uid);
+  obey(root, stepsOf(Number(seed), Number(count), kinds as StepKinds), control);
 }

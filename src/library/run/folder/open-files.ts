@@ -1,0 +1,272 @@
+// Rule 24: the files that some process may have open for writing. A store through a memory map makes no event, so each of them
+// is checked for each answer, until the kernel says that it has no writer.
+//
+// The check is one stat(). Writing a file's pages back protects them, so that the next store changes its time of change. That
+// time is trusted only if it had settled before: the kernel sets it from a coarse clock, and before the write that it is for.
+
+import * as fs from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { type FileEntry, locate } from '../../sqlite/import-export/folder-entries.ts';
+import { statAt } from '../copy/disk.ts';
+import type { Steps } from '../copy/steps.ts';
+import { type Item, inodeOf } from '../copy/tree.ts';
+import type { ReadSteps } from './block-comparer.ts';
+import type { FileSystem } from './file-system.ts';
+import { grantsLease } from './linux.ts';
+import type { Watcher } from './watcher.ts';
+
+/** A pipe that has taken the file's place must not block the launcher. */
+export const OPEN_FLAGS: number =
+  fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
+
+const SETTLE_MS = 50;
+/** The coarsest clock of a file system. */
+const TICK_MS = 2000;
+/** A larger file is compared once after it has settled, instead of twice before. */
+const WAITS_FROM_BYTES = 32n * 1024n * 1024n;
+/** More files are not checked within one turn of the event loop. */
+const CHECKS_MAX = 2000;
+const COMPARED_BYTES_MAX = 16 * 1024 * 1024;
+const SWEEP = { files: 8, everyMs: 50, sliceMs: 2, retryMsMax: 60_000 };
+
+const writeBack = promisify(fs.fdatasync);
+
+interface OpenFile {
+  /** The file has the stored bytes while it has this time of change and this size. Null if only a comparison can tell. */
+  trustedNs: bigint | null;
+  size: bigint;
+  /** These two are by performance.now(): when a writer has last closed it, and when to ask for a lease. */
+  closedAt: number;
+  askAt: number;
+  /** It has changed without an event, so a lease does not rule out the next such change. */
+  isPinned: boolean;
+}
+
+export interface OpenFilesParts {
+  readonly root: string;
+  readonly watcher: Watcher;
+  /** Null if no file counts as open: no application runs on the folder, or each answer needs a scan anyway. */
+  readonly fileSystem: FileSystem | null;
+}
+
+export class OpenFiles {
+  /** The last time by which every event had been read, and every change too. */
+  quietAtMs = Date.now();
+  readonly #parts: OpenFilesParts;
+  readonly #files = new Map<Item, OpenFile>();
+  readonly #sweep = { added: 0, at: 0, immediate: undefined as NodeJS.Immediate | undefined };
+
+  constructor(parts: OpenFilesParts) {
+    this.#parts = parts;
+  }
+
+  get count(): number {
+    return this.#files.size;
+  }
+
+  /** Whether the check for each answer takes more than about ten milliseconds. */
+  get isSlow(): boolean {
+    if (this.#files.size > CHECKS_MAX) return true;
+    if (this.#parts.fileSystem?.showsStores !== false) return false;
+    const sizes = this.#files.keys().map(({ entry }) => (entry as FileEntry).size);
+    return sizes.reduce((sum, size) => sum + size, 0) > COMPARED_BYTES_MAX;
+  }
+
+  /** Whether one of them may differ from its stored bytes. */
+  get haveChanged(): boolean {
+    if (this.#files.size > CHECKS_MAX) return true;
+    let haveChanged = false;
+    for (const [item, open] of this.#files) if (!this.#check(item, open)) haveChanged = true;
+    return haveChanged;
+  }
+
+  /** Whether any write after `timeNs` has either changed the file's times or been read. */
+  isOld(timeNs: bigint): boolean {
+    const settleMs = this.#parts.fileSystem?.showsStores ? SETTLE_MS : TICK_MS;
+    return millisecondsOf(timeNs) < this.quietAtMs - settleMs;
+  }
+
+  has(item: Item): boolean {
+    return this.#files.has(item);
+  }
+
+  /** Whether the file has the stored bytes, if its stamp says so. */
+  isTrusted(item: Item): boolean {
+    return this.#files.get(item)?.trustedNs !== null;
+  }
+
+  /** A file that was closed has no writable page in any process, so the first store will change its time. */
+  add(item: Item): void {
+    const { fileSystem } = this.#parts;
+    if (fileSystem === null || this.#files.has(item)) return;
+    const { changedNs } = item;
+    const isTrusted = fileSystem.showsStores && changedNs !== null && this.isOld(changedNs);
+    this.#files.set(item, {
+      trustedNs: isTrusted ? changedNs : null,
+      size: BigInt((item.entry as FileEntry).size),
+      closedAt: Number.NEGATIVE_INFINITY,
+      askAt: 0,
+      isPinned: false,
+    });
+    this.#sweep.added++;
+  }
+
+  /** A writer that has closed the file often opens it again soon, and would fail during a lease if it uses O_NONBLOCK. */
+  closedBySome(item: Item): void {
+    const open = this.#files.get(item);
+    if (open === undefined) return;
+    open.closedAt = performance.now();
+    open.askAt = open.closedAt + SETTLE_MS;
+  }
+
+  pin(item: Item): void {
+    this.add(item);
+    const open = this.#files.get(item);
+    if (open !== undefined) open.isPinned = true;
+  }
+
+  distrust(item: Item): void {
+    const open = this.#files.get(item);
+    if (open !== undefined) open.trustedNs = null;
+  }
+
+  delete(item: Item): void {
+    this.#files.delete(item);
+  }
+
+  /** Lets the next batch read those that may have changed. @param checks Otherwise only those of which that is known. */
+  *markChanged(checks: boolean): Steps {
+    for (const [item, open] of this.#files) {
+      if (checks ? this.#check(item, open) : open.trustedNs !== null) {
+        if (checks) yield;
+        continue;
+      }
+      for (const path of item.entry.paths.slice(0, 1)) this.#parts.watcher.mark(path, 'changed');
+    }
+  }
+
+  /** Call it before a reading of the file. Returns true if the file has no writer, and so no longer counts as open. */
+  closeBeforeReading(item: Item, file: number, stat: fs.BigIntStats, isNew: boolean): boolean {
+    const open = this.#files.get(item);
+    if (open === undefined) return true;
+    const isQuiet = hasSettled(stat) && performance.now() - open.closedAt >= SETTLE_MS;
+    // A new file is rarely opened again at once, and many uploads would otherwise be open together.
+    return (isQuiet || isNew) && this.#hasNoWriter(item, open, file) && this.#files.delete(item);
+  }
+
+  /** Call it before a reading of an open file. Returns its state before the reading, and whether trust() may follow. */
+  *protect(file: number, seen: fs.BigIntStats): ReadSteps<[fs.BigIntStats, isProtected: boolean]> {
+    if (!this.#parts.fileSystem!.showsStores) return [seen, false];
+    const waits = seen.size >= WAITS_FROM_BYTES && !hasSettled(seen);
+    if (waits) yield pause(SETTLE_MS);
+    const stat = waits ? fs.fstatSync(file, { bigint: true }) : seen;
+    if (!hasSettled(stat)) return [stat, false];
+    let isProtected = true;
+    yield writeBack(file).catch(() => void (isProtected = false));
+    return [stat, isProtected];
+  }
+
+  /**
+   * Call it after a reading, if every later write changes the time or makes an event.
+   * @param isInUse The file has a writer that will close it, so no lease is asked for before that.
+   */
+  trust(item: Item, stat: fs.BigIntStats, isInUse = false): void {
+    const open = this.#files.get(item);
+    if (open === undefined) return;
+    open.trustedNs = stat.ctimeNs;
+    open.size = stat.size;
+    if (isInUse) open.askAt = Number.POSITIVE_INFINITY;
+    else if (open.askAt === Number.POSITIVE_INFINITY) open.askAt = 0;
+  }
+
+  /** Asks the kernel now whether an unchanged file is still open. */
+  closeIfUnused(item: Item): void {
+    const open = this.#files.get(item);
+    const [path] = item.entry.paths;
+    if (open === undefined || open.trustedNs === null || path === undefined) return;
+    if (open.isPinned || !this.#parts.fileSystem!.showsWriters) return;
+    if (performance.now() < open.askAt) return;
+    const ageMs = Date.now() - millisecondsOf(open.trustedNs);
+    if (ageMs < SETTLE_MS && ageMs >= 0) return;
+    open.askAt = performance.now() + Math.min(Math.abs(ageMs), SWEEP.retryMsMax);
+    let file: number | undefined;
+    try {
+      file = fs.openSync(locate(this.#parts.root, path), OPEN_FLAGS);
+      if (!this.#hasNoWriter(item, open, file)) return;
+      const stat = fs.fstatSync(file, { bigint: true });
+      // A file without a stamp was not read whole.
+      if (isUnchanged(item, open, stat) && item.changedNs !== null) this.#files.delete(item);
+      else open.trustedNs = null;
+    } catch {
+      // Any failure counts as open.
+    } finally {
+      if (file !== undefined) fs.closeSync(file);
+    }
+  }
+
+  /** Call it for each check. The files that were only read then leave soon, but after the answer. */
+  sweepIfDue(): void {
+    const sweep = this.#sweep;
+    if (this.#files.size === 0 || sweep.immediate !== undefined) return;
+    if (sweep.added >= SWEEP.files || performance.now() - sweep.at >= SWEEP.everyMs)
+      sweep.immediate = setImmediate(() => this.#sweepSlice(this.#files.keys()));
+  }
+
+  close(): void {
+    clearImmediate(this.#sweep.immediate);
+    for (const item of this.#files.keys()) if (!this.isTrusted(item)) item.changedNs = null;
+    this.#files.clear();
+  }
+
+  #sweepSlice(items: Iterator<Item>): void {
+    const sweep = this.#sweep;
+    sweep.added = 0;
+    sweep.at = performance.now();
+    sweep.immediate = undefined;
+    for (let next = items.next(); !next.done; next = items.next()) {
+      if (this.#files.get(next.value)!.askAt > sweep.at) continue;
+      this.closeIfUnused(next.value);
+      if (performance.now() - sweep.at < SWEEP.sliceMs) continue;
+      sweep.immediate = setImmediate(() => this.#sweepSlice(items));
+      return;
+    }
+  }
+
+  /** The launcher's own open is an event too. It is read first, so that only a later open makes the file count again. */
+  #hasNoWriter(item: Item, open: OpenFile, file: number): boolean {
+    const { fileSystem, watcher } = this.#parts;
+    if (open.isPinned || !fileSystem!.showsWriters) return false;
+    watcher.read();
+    return this.#files.has(item) && grantsLease(file);
+  }
+
+  /** Returns false if the file may have changed, and remembers that. */
+  #check(item: Item, open: OpenFile): boolean {
+    const [path] = item.entry.paths;
+    if (path === undefined) return true;
+    if (open.trustedNs !== null && !isUnchanged(item, open, statAt(this.#parts.root, path)))
+      open.trustedNs = null;
+    return open.trustedNs !== null;
+  }
+}
+
+/** Whether a write that began before the file's time of change has surely ended, also on a machine that was stalled. */
+export function hasLongSettled({ ctimeNs }: fs.BigIntStats): boolean {
+  return Math.abs(Date.now() - millisecondsOf(ctimeNs)) >= TICK_MS;
+}
+
+/** A time in the future is from before the clock was set back. */
+function hasSettled({ ctimeNs }: fs.BigIntStats): boolean {
+  return Math.abs(Date.now() - millisecondsOf(ctimeNs)) >= SETTLE_MS;
+}
+
+function isUnchanged(item: Item, open: OpenFile, stat: fs.BigIntStats | null): boolean {
+  return (
+    stat?.ctimeNs === open.trustedNs && stat.size === open.size && inodeOf(stat) === item.inode
+  );
+}
+
+function millisecondsOf(timeNs: bigint): number {
+  return Number(timeNs / 1_000_000n);
+}

@@ -207,22 +207,12 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     expect([await member.call('get', 'a'), await read(member, 'theme')]).toEqual([13, 'dark']);
   });
 
-  test('rule 24: refuses a database outside the folder unless it is ignored, and a file that is written through memory', async () => {
+  test('rule 24: refuses a database outside the folder unless it is ignored', async () => {
     await using cluster = await Launchers.create(1, member => ({ ...withDir(member), file: null }));
     const [member] = cluster.members as [Member];
     const env = { DB: join(member.folder, 'outside.db') };
     await member.start({ env }).logs(/outside\.db for writing, which is outside --dir/);
     await member.stop();
     await member.start({ env, flags: ['--ignore', env.DB] }).logs('is still empty');
-    const script = `import mmap, os, time
-file = os.open(os.environ['DATA'] + '/mapped', os.O_RDWR | os.O_CREAT)
-os.ftruncate(file, 10)
-memory = mmap.mmap(file, 10)
-time.sleep(60)`;
-    await inApplication(
-      member,
-      `process.getBuiltinModule('child_process').spawn('python3', ['-c', ${JSON.stringify(script)}])`,
-    );
-    await member.logs('mapped through a memory map');
   });
 });

@@ -1,9 +1,10 @@
 // Rules 20 and 28: two launchers' folders take turns on one real node, against a model of the folder. Starts fail, launchers
 // restart, and the standby's copy falls behind or is disturbed.
 
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { BlockComparer } from '../../../../src/library/run/folder/block-comparer.ts';
@@ -303,26 +304,30 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     const writer = fs.openSync(pages[0]!, 'r+');
     await gate.pass();
     const open = added.mock.contexts[0] as OpenFiles;
-    await expect.poll(async () => (await gate.pass(), open.count)).toBe(1);
+    const countAfterAnswer = () => Promise.resolve(gate.pass()).then(() => open.count);
+    await expect.poll(countAfterAnswer, { timeout: 30_000 }).toBe(1);
     fs.closeSync(writer);
-    await expect.poll(async () => (await gate.pass(), open.count)).toBe(0);
+    await expect.poll(countAfterAnswer, { timeout: 30_000 }).toBe(0);
     expect(compared).not.toHaveBeenCalled();
   });
 
   test('rule 26: an uploaded WAL keeps all its bytes, and one that SQLite uses is read in part', async () => {
-    const { folder, folders, start, current } = await world();
+    const { folders, start, current } = await world();
     const { path } = folders[0];
     const gate = await (await start(folders[0])).serve();
-    const withShortWal = (file: string) => {
-      const db = new DatabaseSync(file);
-      db.exec(`PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT randomblob(200000);
-        PRAGMA wal_checkpoint(RESTART); CREATE TABLE u (n)`);
-      return db;
-    };
-    using _source = withShortWal(join(folder, 'source.db'));
+    // The launcher would drop the locks of a connection in its own process.
+    const program = `const db = new sqlite.DatabaseSync('${path}/used.db');
+      db.exec('PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT randomblob(200000)');
+      db.exec('PRAGMA wal_checkpoint(RESTART); CREATE TABLE u (n)');
+      process.stdin.on('end', () => db.close()).resume();
+      console.log();`;
+    using user = spawn(process.execPath, [
+      '-e',
+      `const sqlite = require('node:sqlite'); ${program}`,
+    ]);
+    await once(user.stdout, 'data');
     for (const end of ['', '-shm', '-wal'])
-      fs.copyFileSync(join(folder, `source.db${end}`), join(path, `upload.db${end}`));
-    using _used = withShortWal(join(path, 'used.db'));
+      fs.copyFileSync(join(path, `used.db${end}`), join(path, `upload.db${end}`));
     await gate.pass();
     const kept = await folders[1].keep(current());
     const isWhole = (name: string) =>

@@ -161,7 +161,7 @@ const SERVER_LAYERS = [
 const DRIVER_LAYERS = [[LOOSE], ['session'], ['libsql', 'sqlite3'], ['prisma']];
 
 const RUN_LAYERS = [
-  ['decisions'],
+  ['decisions', 'system'],
   ['state'],
   ['launcher'],
   ['process', 'proxy', 'copy'],

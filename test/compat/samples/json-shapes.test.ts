@@ -75,6 +75,10 @@ import {
   type TransactionCommand,
 } from '../../../src/library/node/tables/transaction-table.ts';
 import type { LauncherRecord, Roster } from '../../../src/library/run/decisions/roster.ts';
+import {
+  encodeEntry,
+  fileEntry,
+} from '../../../src/library/sqlite/import-export/folder-entries.ts';
 import { LEGACY_OFF, LEGACY_ON } from '../../../src/library/sqlite/machine/drafts.ts';
 import { pack } from '../../../src/library/sqlite/machine/recording.ts';
 import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
@@ -635,6 +639,11 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       place: { machine: 'm', path: '/p', alias: '/a' },
     } satisfies Partial<LauncherRecord>),
   ],
+  'folder entry': [undefined, 7].map(holes =>
+    encodeEntry(
+      fileEntry(['a/b'], { mode: 0o600, uid: 1, gid: 2 }, { size: 3, block: 4, mtimeMs: 5, holes }),
+    ),
+  ),
   'roster history': [
     JSON.stringify({
       stop: { epoch: 1, reason: 'r' },

@@ -3,11 +3,12 @@
 import * as fs from 'node:fs';
 import { type FileEntry, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
 import type { StoredPages } from '../launcher/site.ts';
+import { inodeOf } from '../system/inode.ts';
 import { listAt, makeFolder, removeAt, statAt, targetAt } from './disk.ts';
 import { compareFile, createFile, finishFile } from './file-bytes.ts';
-import { checkRoom, roomFor } from './room.ts';
+import { checkRoom, roomOf, usedRoom } from './room.ts';
 import type { Steps } from './steps.ts';
-import { hasStamp, type Item, inodeOf, stamp, type Tree } from './tree.ts';
+import { hasStamp, type Item, stamp, type Tree } from './tree.ts';
 
 export interface Copy {
   readonly root: string;
@@ -89,7 +90,7 @@ function* checkFile(root: string, path: Path, item: Item, findings: Findings): S
   findings.doubted.add(item);
   // A second name may be another file of the tree, or somebody's own copy.
   const isReused = stat?.isFile() === true && stat.nlink === 1n;
-  findings.growth += roomFor(sizeOf(item)) - (isReused ? roomFor(Number(stat.size)) : 0);
+  findings.growth += roomOf(item.entry) - (isReused ? usedRoom(stat) : 0);
   if (isReused) return;
   yield* removeAt(root, path);
   createFile(locate(root, path));

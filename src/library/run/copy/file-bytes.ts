@@ -12,7 +12,9 @@ import {
 } from '../../sqlite/import-export/folder-entries.ts';
 import { chunkPagesOf } from '../../sqlite/import-export/page-tables.ts';
 import type { StoredPages } from '../launcher/site.ts';
+import { IS_LINUX, nextData } from '../system/linux.ts';
 import { accessIn } from './disk.ts';
+import { checkRoom } from './room.ts';
 import type { Steps } from './steps.ts';
 import { type Item, stamp } from './tree.ts';
 
@@ -49,16 +51,31 @@ export function* compareFile(root: string, item: Item, stored: StoredPages): Gen
   const step = chunkPagesOf(entry.block);
   const file = openFile(root, item);
   try {
+    // The holes then equal their stored zeros, and stay holes.
+    if (fs.fstatSync(file).size < entry.size) fs.ftruncateSync(file, entry.size);
     for (let first = 1; first <= blocks.pageCount; first += step) {
+      first = afterHole(file, item, stored, first);
+      if (first > blocks.pageCount) return;
       const at = (first - 1) * entry.block;
       const chunk = stored.blocks(blocks, first).subarray(0, entry.size - at);
       const length = fs.readSync(file, OWN_CHUNK, 0, chunk.length, at);
-      if (!OWN_CHUNK.subarray(0, length).equals(chunk)) writeAt(file, chunk, at);
+      if (!OWN_CHUNK.subarray(0, length).equals(chunk)) {
+        if (entry.holes !== undefined) checkRoom(root, chunk.length);
+        writeAt(file, chunk, at);
+      }
       yield chunk.length;
     }
   } finally {
     fs.closeSync(file);
   }
+}
+
+/** Skips the blocks in which the copy has no data, and the cluster no row. A file of a terabyte may be mostly holes. */
+function afterHole(file: number, { id, entry }: Item, stored: StoredPages, first: number): number {
+  const { block, holes } = entry as FileEntry;
+  if (holes === undefined || !IS_LINUX) return first;
+  const withData = Math.floor(nextData(file, (first - 1) * block) / block) + 1;
+  return withData === first ? first : Math.min(withData, stored.nextStagedBlock(id, first));
 }
 
 /** Any later write changes the time of modification that it sets, so the stamp can be trusted at once. */

@@ -2,10 +2,12 @@
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
+import type { Entry } from '../../sqlite/import-export/folder-entries.ts';
 
 /** Room for the growth of the application's WAL and of the node's log. */
 const SPARE_BYTES = 32 * 1024 * 1024;
 const DISK_BLOCK_BYTES = 4096;
+const STAT_BLOCK_BYTES = 512;
 
 export class NoRoom extends Error {
   /** The free bytes with which the work could go on. */
@@ -35,6 +37,16 @@ export function checkRoom(path: string, growth: number): void {
   if (lacking > 0) throw new NoRoom(lacking, growth);
 }
 
-export function roomFor(fileBytes: number): number {
+/** The size of a file with holes says nothing about its room, which is checked before each write instead. */
+export function roomOf(entry: Entry | null | undefined): number {
+  return entry?.kind === 'file' && entry.holes === undefined ? roomFor(entry.size) : 0;
+}
+
+/** The bytes that a file on the disk has, without its holes. */
+export function usedRoom({ size, blocks }: fs.BigIntStats): number {
+  return Math.min(roomFor(Number(size)), Number(blocks) * STAT_BLOCK_BYTES);
+}
+
+function roomFor(fileBytes: number): number {
   return Math.ceil(fileBytes / DISK_BLOCK_BYTES) * DISK_BLOCK_BYTES;
 }

@@ -3,6 +3,7 @@
 
 import type { BigIntStats } from 'node:fs';
 import { type Entry, type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
+import { inodeOf } from '../system/inode.ts';
 
 export interface Item {
   readonly id: number;
@@ -11,10 +12,6 @@ export interface Item {
   inode: bigint | null;
   /** The file has the stored bytes while this is its time of change. Null if that is not known. */
   changedNs: bigint | null;
-}
-
-export function inodeOf({ dev, ino }: BigIntStats): bigint {
-  return (dev << 64n) | ino;
 }
 
 export function stamp(item: Item, stat: BigIntStats): void {

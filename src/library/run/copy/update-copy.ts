@@ -16,12 +16,13 @@ import {
   type RowKey,
 } from '../../sqlite/import-export/page-tables.ts';
 import type { StoredPages } from '../launcher/site.ts';
+import { inodeOf } from '../system/inode.ts';
 import { type Copy, makeLink } from './check-copy.ts';
 import { makeFolder, removeAt, statAt } from './disk.ts';
-import { createFile, finishFile, openFile, writeAt } from './file-bytes.ts';
-import { checkRoom, roomFor } from './room.ts';
+import { compareFile, createFile, finishFile, openFile, writeAt } from './file-bytes.ts';
+import { checkRoom, roomOf } from './room.ts';
 import type { Steps } from './steps.ts';
-import { hasStamp, type Item, inodeOf } from './tree.ts';
+import { hasStamp, type Item } from './tree.ts';
 
 /** The entries that have changed, by their ids. */
 export type News = ReadonlyMap<number, Entry | null>;
@@ -36,8 +37,12 @@ export function* updateCopy(copy: Copy, from: number, news: News, stored: Stored
   let growth = 0;
   for (const [id, entry] of news) growth += roomOf(entry) - roomOf(tree.items.get(id)?.entry);
   checkRoom(root, growth);
+  const doubted = [...news].filter(([id, entry]) =>
+    hasOtherHoles(entry, tree.items.get(id)?.entry),
+  );
   yield* changeNames(copy, news, changed);
   yield* writeBlocks(copy, from, stored, changed);
+  for (const [id] of doubted) for (const _ of compareFile(root, tree.items.get(id)!, stored)) yield;
   for (const [item, wasStamped] of changed) {
     yield* finishFile(root, item);
     if (!wasStamped) item.changedNs = null;
@@ -112,7 +117,10 @@ function* writeBlocks(copy: Copy, from: number, stored: StoredPages, changed: Ch
           noteChange(root, item, changed);
           open = { item, file: openFile(root, item) };
         }
-        writeAt(open.file, bytes, (block - 1) * entry.block);
+        // finishFile() cuts off the zeros beyond the end.
+        const content = bytes.length === 0 ? Buffer.alloc(entry.block) : bytes;
+        if (entry.holes !== undefined) checkRoom(root, content.length);
+        writeAt(open.file, content, (block - 1) * entry.block);
       }
       if (rows.length < ROWS_MAX.blocks) return;
       key = rows.at(-1)!;
@@ -123,10 +131,12 @@ function* writeBlocks(copy: Copy, from: number, stored: StoredPages, changed: Ch
   }
 }
 
-function noteChange(root: string, item: Item, changed: Changed): void {
-  changed.getOrInsertComputed(item, () => hasStamp(item, statAt(root, item.entry.paths[0]!)));
+/** Whether the copy may have old bytes where the file has no rows. */
+function hasOtherHoles(entry: Entry | null, old: Entry | undefined): boolean {
+  if (entry?.kind !== 'file' || old?.kind !== 'file') return false;
+  return entry.holes !== undefined && entry.holes !== old.holes;
 }
 
-function roomOf(entry: Entry | null | undefined): number {
-  return entry?.kind === 'file' ? roomFor(entry.size) : 0;
+function noteChange(root: string, item: Item, changed: Changed): void {
+  changed.getOrInsertComputed(item, () => hasStamp(item, statAt(root, item.entry.paths[0]!)));
 }

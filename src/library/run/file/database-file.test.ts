@@ -16,6 +16,8 @@ const zeros = (pageCount: number) => ({
     access: undefined,
     checkIsCurrent() {},
     stagedBlocks: () => expect.unreachable(),
+    nextStagedBlock: () => expect.unreachable(),
+    mayOmitZeros: () => false,
   },
   ...{ rowsAfter: () => [], entriesAfter: () => [] },
 });

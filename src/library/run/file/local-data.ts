@@ -11,7 +11,7 @@ import type { Path } from '../../sqlite/import-export/folder-entries.ts';
 import { chunksOf } from '../../sqlite/import-export/page-tables.ts';
 import { removeAt } from '../copy/disk.ts';
 import { newsAfter, ReadyCopy } from '../copy/ready-copy.ts';
-import { checkRoom, lackingBytes, NoRoom, roomFor } from '../copy/room.ts';
+import { checkRoom, lackingBytes, NoRoom, roomOf } from '../copy/room.ts';
 import { paced } from '../copy/steps.ts';
 import type { Found } from '../decisions/found-file.ts';
 import type { StoredPages } from '../launcher/site.ts';
@@ -81,11 +81,10 @@ export abstract class LocalData {
   async keep(stored: StoredPages): Promise<string> {
     const target = join(this.folder, `replaced-${now()}${stored.isFolder ? '' : '.db'}`);
     const [entries] = await paced(newsAfter(0, () => stored));
-    const sizes = entries.values().map(one => (one?.kind === 'file' ? roomFor(one.size) : 0));
-    await this.makeRoom(sizes.reduce((sum, size) => sum + size, 0));
+    await this.makeRoom(entries.values().reduce((sum, one) => sum + roomOf(one), 0));
     await paced(removeAt(this.work));
     try {
-      if (stored.isFolder) await writeFolder(this.work, entries, stored.blocks);
+      if (stored.isFolder) await writeFolder(this.work, entries, stored);
       else await writeSynced(systemHost, this.work, { content: chunksOf(stored, stored.chunk) });
       stored.checkIsCurrent();
     } catch (error) {

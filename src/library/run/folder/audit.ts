@@ -4,7 +4,8 @@
 import type { BigIntStats } from 'node:fs';
 import type { FileEntry, Path } from '../../sqlite/import-export/folder-entries.ts';
 import { listAt, mtimeIn, statAt } from '../copy/disk.ts';
-import { hasStamp, type Item, inodeOf, type Tree } from '../copy/tree.ts';
+import { hasStamp, type Item, type Tree } from '../copy/tree.ts';
+import { inodeOf } from '../system/inode.ts';
 import type { FileReader } from './file-reader.ts';
 import type { OpenFiles } from './open-files.ts';
 import type { Reserved } from './surveyor.ts';

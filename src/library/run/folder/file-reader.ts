@@ -1,6 +1,7 @@
 // Rules 24 and 26: reads a file into the next batch. An event does not say which bytes have changed, so the whole file is
 // compared, unless it is only appended to or is the WAL of a database that is in use.
 
+import { randomInt } from 'node:crypto';
 import * as fs from 'node:fs';
 import {
   childOf,
@@ -11,12 +12,13 @@ import {
   parentOf,
 } from '../../sqlite/import-export/folder-entries.ts';
 import { accessIn, mtimeIn, unlessGone } from '../copy/disk.ts';
-import { type Item, inodeOf, stamp } from '../copy/tree.ts';
+import { type Item, stamp } from '../copy/tree.ts';
 import { headerOf } from '../file/file-pages.ts';
 import type { AppendCheck } from '../process/open-files.ts';
+import { inodeOf } from '../system/inode.ts';
 import { AppendedFiles } from './appended-files.ts';
-import { BlockComparer, type ReadSteps } from './block-comparer.ts';
-import type { NextBatch, ReadBlocks } from './next-batch.ts';
+import { BlockComparer, type Compared, type ReadSteps, type StagedRows } from './block-comparer.ts';
+import type { NextBatch } from './next-batch.ts';
 import { hasLongSettled, OPEN_FLAGS, type OpenFiles } from './open-files.ts';
 import { WalRanges } from './wal-ranges.ts';
 import type { Watcher } from './watcher.ts';
@@ -28,7 +30,7 @@ const APPEND_FROM_BYTES = 4 * 1024 * 1024;
 export interface FileReaderParts {
   readonly root: string;
   readonly batch: NextBatch;
-  readonly readBlocks: ReadBlocks;
+  readonly rows: StagedRows;
   readonly watcher: Watcher;
   readonly open: OpenFiles;
   /** Null unless the application has the file open for writing, and can only append to it. */
@@ -46,7 +48,7 @@ export class FileReader {
   constructor(parts: FileReaderParts) {
     this.#parts = parts;
     this.#wals = new WalRanges(parts.root);
-    this.#blocks = new BlockComparer(parts.batch, parts.readBlocks);
+    this.#blocks = new BlockComparer(parts.batch, parts.rows);
   }
 
   /** SQLite and LMDB keep their readers in such a file, through a map, and fill it again when they open a database. */
@@ -73,6 +75,7 @@ export class FileReader {
   forget(item: Item): void {
     this.#parts.open.delete(item);
     this.#appended.forget(item);
+    this.#blocks.forget(item);
   }
 
   close(): void {
@@ -110,7 +113,12 @@ export class FileReader {
   #readEmpty(item: Item, stat: fs.BigIntStats): true {
     const { batch, open } = this.#parts;
     this.#wals.forget(item);
-    const content = { ...(item.entry as FileEntry), size: 0, mtimeMs: mtimeIn(stat) };
+    const content = {
+      ...(item.entry as FileEntry),
+      size: 0,
+      holes: undefined,
+      mtimeMs: mtimeIn(stat),
+    };
     batch.set(item.id, fileEntry(item.entry.paths, accessIn(stat), content));
     stamp(item, stat);
     open.trust(item, stat);
@@ -137,11 +145,10 @@ export class FileReader {
     const from = wal?.from ?? appendedFrom;
     const to = wal?.to ?? Number(stat.size);
     const isFinal = isClosed || hasLongSettled(stat);
-    const size = yield* this.#blocks.compare(file, item.id, { ...known, block }, from, to);
-    batch.set(
-      item.id,
-      fileEntry(known.paths, accessIn(stat), { size, block, mtimeMs: mtimeIn(stat) }),
-    );
+    const compared = yield* this.#blocks.compare(file, item, { ...known, block }, from, to);
+    const holes = holesAfter(known, compared);
+    const content = { size: compared.size, block, holes, mtimeMs: mtimeIn(stat) };
+    batch.set(item.id, fileEntry(known.paths, accessIn(stat), content));
     if (isProtected || hasEvents()) open.trust(item, stat, hasEvents());
     // Rule 30: the audit compares a file without a stamp once more.
     if (isFinal && from === 0 && wal === null && !this.isLockTable(item)) stamp(item, stat);
@@ -166,6 +173,12 @@ export class FileReader {
     const isSame = [0, last].every(at => this.#blocks.hasBlock(file, item.id, known, at));
     return isSame ? known.size : 0;
   }
+}
+
+/** A standby that has missed the time in which the file was shorter has old bytes where the file now has holes. */
+function holesAfter(known: FileEntry, { size, hasNewHoles }: Compared): number | undefined {
+  const needsNew = known.holes === undefined ? hasNewHoles : size < known.size;
+  return needsNew ? randomInt(2 ** 47) : known.holes;
 }
 
 /** The blocks of a database are its pages. */

@@ -2,7 +2,7 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { checkLinuxCalls, grantsLease, IS_LINUX, mapFile } from './linux.ts';
+import { checkLinuxCalls, grantsLease, IS_LINUX, mapFile } from '../system/linux.ts';
 
 export interface FileSystem {
   /** After a file's pages were written back, the next store through a map changes its time of change. */

@@ -57,7 +57,7 @@ export class FolderAttachment implements Attachment {
       log,
       hasEvents: folder.fileSystem !== null,
       fileSystem: folder.fileSystem,
-      readBlocks: stored.stagedBlocks,
+      rows: stored,
       appendCheckOf: inode => appendCheckOf(this.#application.group.processes, inode),
       suspend: until => void this.#application.group.whileSuspended(() => until),
       onChanged: round => this.#warnOfWriter(round),

@@ -15,11 +15,11 @@ import type { AppendCheck } from '../process/open-files.ts';
 import type { Part } from '../state/page-writer.ts';
 import { Replaced } from '../wal/wal-reader.ts';
 import { type AuditParts, audit } from './audit.ts';
-import type { ReadSteps } from './block-comparer.ts';
+import type { ReadSteps, StagedRows } from './block-comparer.ts';
 import { FileReader } from './file-reader.ts';
 import type { FileSystem } from './file-system.ts';
 import { NamedDatabases } from './named-databases.ts';
-import { NextBatch, type ReadBlocks } from './next-batch.ts';
+import { NextBatch } from './next-batch.ts';
 import { OpenFiles } from './open-files.ts';
 import { Surveyor } from './surveyor.ts';
 import { type Change, Watcher } from './watcher.ts';
@@ -38,7 +38,7 @@ export interface FolderReaderParts {
   readonly root: string;
   /** It has the entries of the cluster. Its inodes, if it has any, were checked just now. */
   readonly tree: Tree;
-  readonly readBlocks: ReadBlocks;
+  readonly rows: StagedRows;
   /** False on a system without inotify. */
   readonly hasEvents: boolean;
   /** Null without events, and for a folder on which no application runs. */
@@ -76,7 +76,7 @@ export class FolderReader implements Changes {
 
   /** It watches the folder at once, so a folder that has just been checked needs no scan. */
   constructor(parts: FolderReaderParts) {
-    const { root, tree, readBlocks, isIgnored, rootAccess, hasEvents, fileSystem } = parts;
+    const { root, tree, rows, isIgnored, rootAccess, hasEvents, fileSystem } = parts;
     const batch = new NextBatch(tree, (path, bytes) => {
       if (!this.databases.has(path)) parts.onCost(path, bytes);
     });
@@ -85,7 +85,7 @@ export class FolderReader implements Changes {
     this.databases = new NamedDatabases({
       root,
       batch,
-      readBlocks,
+      readBlocks: rows.stagedBlocks,
       surveyor: () => this.#surveyor,
     });
     const watcher = new Watcher({

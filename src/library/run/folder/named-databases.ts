@@ -11,8 +11,9 @@ import {
   textOfPath,
 } from '../../sqlite/import-export/folder-entries.ts';
 import { accessIn, statAt } from '../copy/disk.ts';
-import { hasStamp, type Item, inodeOf } from '../copy/tree.ts';
+import { hasStamp, type Item } from '../copy/tree.ts';
 import type { Part } from '../state/page-writer.ts';
+import { inodeOf } from '../system/inode.ts';
 import { ENDS, type ReaderSettings, Replaced, type WalReader } from '../wal/wal-reader.ts';
 import type { NextBatch, ReadBlocks } from './next-batch.ts';
 import type { Reserved, Surveyor } from './surveyor.ts';

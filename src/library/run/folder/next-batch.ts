@@ -33,6 +33,8 @@ interface Touched {
   blocks: number;
   /** The bytes of its blocks in this batch. */
   bytes: number;
+  /** The number of those blocks. */
+  rows: number;
 }
 
 export class NextBatch {
@@ -81,7 +83,7 @@ export class NextBatch {
     if (this.#isClosed) throw new Error('the folder is closed');
     return this.#touched.getOrInsertComputed(id, () => {
       const before = this.tree.items.get(id)?.entry ?? null;
-      return { before, blocks: blockCountOf(before), bytes: 0 };
+      return { before, blocks: blockCountOf(before), bytes: 0, rows: 0 };
     });
   }
 
@@ -90,12 +92,19 @@ export class NextBatch {
     const touched = this.touch(id);
     touched.blocks = Math.max(touched.blocks, block);
     touched.bytes += bytes.length;
+    touched.rows++;
     this.changes++;
     this.#putRow(blockNumberOf(id, block), bytes);
   }
 
   unsent(id: number, block: number): Uint8Array | undefined {
     return this.#rows.get(blockNumberOf(id, block));
+  }
+
+  /** In ascending order. */
+  unsentBlocksOf(id: number): number[] {
+    const own = this.#rows.keys().filter(number => Math.floor(number / BLOCKS_MAX) === id);
+    return [...own.map(number => number % BLOCKS_MAX)].sort((a, b) => a - b);
   }
 
   /** Whether the local state may lack rows of the file, until stage(true). */

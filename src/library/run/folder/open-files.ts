@@ -10,10 +10,11 @@ import { promisify } from 'node:util';
 import { type FileEntry, locate } from '../../sqlite/import-export/folder-entries.ts';
 import { statAt } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
-import { type Item, inodeOf } from '../copy/tree.ts';
+import type { Item } from '../copy/tree.ts';
+import { inodeOf } from '../system/inode.ts';
+import { grantsLease } from '../system/linux.ts';
 import type { ReadSteps } from './block-comparer.ts';
 import type { FileSystem } from './file-system.ts';
-import { grantsLease } from './linux.ts';
 import type { Watcher } from './watcher.ts';
 
 /** A pipe that has taken the file's place must not block the launcher. */

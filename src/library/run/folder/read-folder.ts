@@ -8,9 +8,9 @@ import { Tree } from '../copy/tree.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { writerIn } from '../process/open-files.ts';
 import type { Part } from '../state/page-writer.ts';
+import { IS_LINUX } from '../system/linux.ts';
 import { FolderReader } from './folder-reader.ts';
 import { type Layout, pathIn } from './layout.ts';
-import { IS_LINUX } from './linux.ts';
 
 export interface FolderSource {
   readonly layout: Layout;
@@ -41,7 +41,7 @@ export async function* readFolder(given: FolderSource): AsyncGenerator<Part, voi
     log,
     hasEvents: IS_LINUX,
     fileSystem: null,
-    readBlocks: stored.stagedBlocks,
+    rows: stored,
     appendCheckOf: () => null,
     suspend() {},
     onCost() {},

@@ -3,12 +3,11 @@
 import * as fs from 'node:fs';
 import {
   blocksOf,
-  type FileEntry,
   locate,
   type Path,
   textOfPath,
 } from '../../sqlite/import-export/folder-entries.ts';
-import { chunkPagesOf } from '../../sqlite/import-export/page-tables.ts';
+import { chunksWithRows } from '../../sqlite/import-export/page-tables.ts';
 import { targetAt, unlessGone, walk } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
 import type { Tree } from '../copy/tree.ts';
@@ -63,13 +62,14 @@ export function* findInCluster(
   stored: StoredPages,
   paths: readonly string[],
 ): Steps<StoredPath | null> {
+  const staged = { ...stored, blocks: stored.stagedBlocks };
   for (const { id, entry } of tree.items.values()) {
     yield;
     const [file] = entry.paths;
     if (entry.kind === 'folder' || file === undefined) continue;
     const chunks =
       entry.kind === 'file'
-        ? storedChunks(stored, id, entry)
+        ? chunksWithRows(staged, blocksOf(id, entry)).map(([, bytes]) => bytes)
         : [Buffer.from(entry.target, 'latin1')];
     const path = yield* findText(chunks, paths);
     if (path !== undefined) return { file: textOfPath(file), path };
@@ -95,14 +95,4 @@ function* chunksOnDisk(
   } finally {
     fs.closeSync(file);
   }
-}
-
-function* storedChunks(
-  stored: StoredPages,
-  id: number,
-  entry: FileEntry,
-): Generator<Uint8Array, void> {
-  const blocks = blocksOf(id, entry);
-  for (let first = 1; first <= blocks.pageCount; first += chunkPagesOf(blocks.pageSize))
-    yield stored.stagedBlocks(blocks, first);
 }

@@ -11,7 +11,8 @@ import {
   parentOf,
 } from '../../sqlite/import-export/folder-entries.ts';
 import { accessIn, listAt, mtimeIn, statAt, targetAt } from '../copy/disk.ts';
-import { hasStamp, type Item, inodeOf } from '../copy/tree.ts';
+import { hasStamp, type Item } from '../copy/tree.ts';
+import { inodeOf } from '../system/inode.ts';
 import type { ReadSteps } from './block-comparer.ts';
 import { BLOCK_BYTES, type FileReader } from './file-reader.ts';
 import type { NextBatch } from './next-batch.ts';

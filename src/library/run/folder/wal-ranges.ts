@@ -4,8 +4,8 @@
 import * as fs from 'node:fs';
 import { type FileEntry, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
 import type { Item } from '../copy/tree.ts';
+import { IS_LINUX, isByteLocked } from '../system/linux.ts';
 import { HEADER_BYTES, OPEN_LOCK_BYTE, readPosition, type WalPosition } from '../wal/wal-index.ts';
-import { IS_LINUX, isByteLocked } from './linux.ts';
 
 /** The last bit gives the byte order of the checksums. */
 const MAGIC = 0x377f0683;

@@ -9,6 +9,7 @@ import type {
   FileSize,
   PageRow,
   RowKey,
+  StoredBlocks,
 } from '../../sqlite/import-export/page-tables.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
@@ -24,7 +25,7 @@ export interface StoredFile extends FileSize {
 }
 
 /** The cluster's data as of one batch. A row that a later batch overwrites is missing from its reads. */
-export interface StoredPages extends StoredFile {
+export interface StoredPages extends StoredFile, StoredBlocks {
   readonly batch: number;
   /** Otherwise it is a single file, which chunk() reads. */
   readonly isFolder: boolean;
@@ -34,12 +35,13 @@ export interface StoredPages extends StoredFile {
   readonly generation: number;
   /** Throws if there is a later batch. */
   checkIsCurrent(): void;
-  /** These are readChunk(), readRows() and readEntries(). */
-  blocks(file: Blocks, first: number): Uint8Array;
+  /** These are readRows() and readEntries(). */
   rowsAfter(key: RowKey): PageRow[];
   entriesAfter(key: RowKey): EntryRow[];
   /** Like blocks(), with all later rows. An epoch compares its files with these. */
   stagedBlocks(file: Blocks, first: number): Uint8Array;
+  /** Whether the cluster's format allows a block of zeros without its bytes. */
+  mayOmitZeros(): boolean;
 }
 
 export interface Site {

@@ -1,6 +1,11 @@
 // Gives the launcher's machine a view of the data in the local state.
 
-import { FORMATS, LAST_NUMBER, type Pointer } from '../../sqlite/import-export/page-tables.ts';
+import {
+  FORMATS,
+  HOLES_FORMAT,
+  LAST_NUMBER,
+  type Pointer,
+} from '../../sqlite/import-export/page-tables.ts';
 import type { RunState } from '../state/run-state.ts';
 import type { StoredPages } from './site.ts';
 
@@ -24,6 +29,8 @@ export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSign
     },
     blocks: (file, first) => open().chunk(batch, file, first),
     stagedBlocks: (file, first) => open().chunk(LAST_NUMBER, file, first),
+    nextStagedBlock: (id, first) => open().nextBlockWithRow(id, first),
+    mayOmitZeros: () => state.clusterFormat >= HOLES_FORMAT,
     rowsAfter: key => open().rowsAfter(batch, key),
     entriesAfter: key => open().entriesAfter(batch, key),
   };

@@ -2,7 +2,7 @@
 
 import * as fs from 'node:fs';
 import { isInside } from '../../../core/base/system-path.ts';
-import { inodeOf } from '../copy/tree.ts';
+import { inodeOf } from '../system/inode.ts';
 import { allProcesses, openFilesOf, textOf } from './process-list.ts';
 
 const DELETED = ' (deleted)';

@@ -12,6 +12,7 @@ import {
   checkedPointer,
   type EntryRow,
   FORMATS,
+  nextBlockWithRow,
   PAGE_TABLES,
   type PageRow,
   POINTER_TABLE,
@@ -52,6 +53,10 @@ export class RunState {
     return this.#read(db => db.prepare<Pointer>(READ_POINTER).get()!);
   }
 
+  get clusterFormat(): number {
+    return this.#node.clusterFormat;
+  }
+
   get roster(): Roster {
     const { json } = this.#read(db => db.prepare<{ json: string }>(READ_ROSTER).get()!);
     if (json !== this.#known.json) this.#known = { json, roster: JSON.parse(json) };
@@ -61,6 +66,10 @@ export class RunState {
   /** Returns a part of a file as of `batch`. With the batch after the pointer's, it has the parts that are staged. */
   chunk(batch: number, file: Blocks, first: number): Uint8Array {
     return this.#read(db => readChunk(db, batch, file, first));
+  }
+
+  nextBlockWithRow(id: number, first: number): number {
+    return this.#read(db => nextBlockWithRow(db, id, first));
   }
 
   rowsAfter(batch: number, key: RowKey): PageRow[] {

@@ -22,6 +22,7 @@ import {
   checkedPointer,
   chunksOf,
   FORMATS,
+  nextBlockWithRow,
   POINTER_TABLE,
   type Pointer,
   READ_POINTER,
@@ -87,7 +88,8 @@ async function writeData(source: string, target: string): Promise<void> {
     let rows = readEntries(db, pointer.batch, { batch: 0, number: 0 });
     for (; rows.length > 0; rows = readEntries(db, pointer.batch, rows.at(-1)!))
       for (const { id, entry } of rows) entries.set(id, entry);
-    await writeFolder(target, entries, read);
+    const nextStagedBlock = (id: number, first: number) => nextBlockWithRow(db, id, first);
+    await writeFolder(target, entries, { blocks: read, nextStagedBlock });
   } finally {
     db.close();
   }

@@ -1,6 +1,6 @@
 // Writes the stored folder of `kontiki run --dir` as a plain one, and syncs it.
 
-import { link, mkdir, open, symlink, writeFile } from 'node:fs/promises';
+import { link, mkdir, open, symlink } from 'node:fs/promises';
 import {
   blocksOf,
   type Entry,
@@ -11,16 +11,16 @@ import {
   secondsOf,
   setAccess,
 } from './folder-entries.ts';
-import { type Blocks, chunksOf } from './page-tables.ts';
+import { chunksWithRows, type StoredBlocks } from './page-tables.ts';
 
 /** Syncs of different files overlap. */
 const WRITERS = 4;
 
-/** Only its owner can open the folder itself. @param read As readChunk(). */
+/** Only its owner can open the folder itself. */
 export async function writeFolder(
   root: string,
   entries: ReadonlyMap<number, Entry | null>,
-  read: (file: Blocks, first: number) => Uint8Array,
+  stored: StoredBlocks,
 ): Promise<void> {
   const folders = [...entries.values()].filter(entry => entry?.kind === 'folder');
   folders.sort((a, b) => a.paths[0]!.length - b.paths[0]!.length);
@@ -44,11 +44,9 @@ export async function writeFolder(
         continue;
       }
       await using file = await open(first, 'wx', 0o600);
-      const blocks = blocksOf(id, entry);
-      await writeFile(
-        file,
-        chunksOf(blocks, block => read(blocks, block)),
-      );
+      for (const [offset, bytes] of chunksWithRows(stored, blocksOf(id, entry)))
+        for (let done = 0; done < bytes.length;)
+          done += (await file.write(bytes, done, bytes.length - done, offset + done)).bytesWritten;
       await file.truncate(entry.size);
       setAccess(first, entry);
       await file.utimes(new Date(), secondsOf(entry));

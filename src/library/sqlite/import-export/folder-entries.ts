@@ -21,6 +21,11 @@ export interface FileEntry extends Access {
   readonly block: number;
   /** Exact to a microsecond. */
   readonly mtimeMs: number;
+  /**
+   * A random number if the file has grown by blocks without rows, from cluster format 14 on. It changes when the file shrinks.
+   * A copy that has another number is compared whole.
+   */
+  readonly holes?: number | undefined;
 }
 
 export interface FolderEntry extends Access {
@@ -59,9 +64,10 @@ export function decodeEntry(bytes: Uint8Array): Entry | null {
 export function fileEntry(
   paths: readonly Path[],
   { mode, uid, gid }: Access,
-  { size, block, mtimeMs }: Pick<FileEntry, 'size' | 'block' | 'mtimeMs'>,
+  { size, block, mtimeMs, holes }: Pick<FileEntry, 'size' | 'block' | 'mtimeMs' | 'holes'>,
 ): FileEntry {
-  return { kind: 'file', paths, mode, uid, gid, size, block, mtimeMs };
+  const entry: FileEntry = { kind: 'file', paths, mode, uid, gid, size, block, mtimeMs };
+  return holes === undefined ? entry : { ...entry, holes };
 }
 
 export function blockCountOf(entry: Entry | null): number {

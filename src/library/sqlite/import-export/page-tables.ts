@@ -9,12 +9,14 @@ import { decodeEntry, type Entry } from './folder-entries.ts';
 
 /** The column `format` of the pointer. A single file has the id 0 and no entry, because the pointer has its size. */
 export const FORMATS = { file: 1, folder: 2 } as const;
+/** From this cluster format on, a block of zeros in a folder has an empty row or none. A standby of 0.13 would keep its old bytes. */
+export const HOLES_FORMAT = 14;
 export const POINTER_TABLE = 'kontiki_run_pointer';
 export const BLOCKS_MAX = 2 ** 28;
 
 /**
  * A row counts only if its batch is at most that of the pointer, and its block is within the file. Of the rows for one
- * number, the one with the highest batch counts. A block without a row has only zeros.
+ * number, the one with the highest batch counts. A block without a row, or with an empty one, has only zeros.
  */
 export const PAGE_TABLES: readonly string[] = [
   `CREATE TABLE ${POINTER_TABLE} (format, cluster, epoch, batch, pageSize, pageCount, untidy)`,
@@ -75,6 +77,8 @@ const READ_PAGES = `SELECT number, bytes FROM kontiki_run_pages
 const READ_ROWS = `SELECT batch, number, bytes FROM kontiki_run_pages
   WHERE (batch, number) > (?, ?) AND batch <= ? AND +number BETWEEN ? AND ?
   ORDER BY batch, number LIMIT ?`;
+const NEXT_NUMBER = `SELECT number FROM kontiki_run_pages
+  WHERE number >= ? AND number < ? ORDER BY number LIMIT 1`;
 const CHUNK_BYTES = 256 * 1024;
 /** The most rows that one read returns. */
 export const ROWS_MAX = { blocks: 64, entries: 1024 };
@@ -122,6 +126,13 @@ export function readChunk(db: Queries, batch: number, file: Blocks, first: numbe
   return chunk;
 }
 
+/** The first block of the file from `first` on that has any row, also one that does not count. Infinity if there is none. */
+export function nextBlockWithRow(db: Queries, id: number, first: number): number {
+  const range = [blockNumberOf(id, first), blockNumberOf(id, BLOCKS_MAX)];
+  const [row] = db.prepare(NEXT_NUMBER).all(...range) as Pick<PageRow, 'number'>[];
+  return row === undefined ? Number.POSITIVE_INFINITY : row.number % BLOCKS_MAX;
+}
+
 /** Returns some of the blocks that follow `key`, up to those of `batch`. */
 export function readRows(db: Queries, batch: number, key: RowKey): PageRow[] {
   const limits = [batch, 1, LAST_NUMBER, ROWS_MAX.blocks];
@@ -146,4 +157,23 @@ export function* chunksOf(
   read: (first: number) => Uint8Array,
 ): Generator<Uint8Array, void> {
   for (let first = 1; first <= pageCount; first += chunkPagesOf(pageSize)) yield read(first);
+}
+
+/** The stored blocks of a folder's files. */
+export interface StoredBlocks {
+  /** This is readChunk(). */
+  blocks(file: Blocks, first: number): Uint8Array;
+  /** This is nextBlockWithRow(). */
+  nextStagedBlock(id: number, first: number): number;
+}
+
+/** Yields chunks that include all rows of the file, each with its offset. The rest of the file is zeros. */
+export function* chunksWithRows(
+  stored: StoredBlocks,
+  file: Blocks,
+): Generator<[at: number, bytes: Uint8Array], void> {
+  for (let first = 1; first <= file.pageCount; first += chunkPagesOf(file.pageSize)) {
+    first = stored.nextStagedBlock(file.id, first);
+    if (first <= file.pageCount) yield [(first - 1) * file.pageSize, stored.blocks(file, first)];
+  }
 }

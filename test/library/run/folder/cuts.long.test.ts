@@ -169,7 +169,7 @@ async function verdictOf({ seed, parent, hasEvents = true, floods = 0.04 }: Tria
     hasEvents,
     fileSystem: hasEvents ? testFileSystem(folder) : null,
     tree: new Tree(),
-    readBlocks: current().stagedBlocks,
+    rows: current(),
     appendCheckOf: () => null,
     log() {},
     onChanged() {},

@@ -10,10 +10,11 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { BlockComparer } from '../../../../src/library/run/folder/block-comparer.ts';
 import { FolderAttachment } from '../../../../src/library/run/folder/folder-attachment.ts';
 import { layoutOf } from '../../../../src/library/run/folder/layout.ts';
-import { mapFile } from '../../../../src/library/run/folder/linux.ts';
 import { LocalFolder } from '../../../../src/library/run/folder/local-folder.ts';
 import { OpenFiles } from '../../../../src/library/run/folder/open-files.ts';
 import { Watcher } from '../../../../src/library/run/folder/watcher.ts';
+import { RunState } from '../../../../src/library/run/state/run-state.ts';
+import { mapFile } from '../../../../src/library/run/system/linux.ts';
 import { Dice } from '../../../support/dice.ts';
 import { IS_PROOF } from '../../../support/proof.ts';
 import { NEVER, oneNode, openGate } from './one-node.ts';
@@ -150,6 +151,79 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     fs.closeSync(appender);
     expect(describeFolder(await folders[1].keep(current()))).toEqual(describeFolder(path));
     expect(folders[0].costliestPaths()[0]).toMatchObject({ path: 'new/log', batches: 6 });
+  });
+
+  test('rule 26: zeros and holes get no rows, and take no room in a copy or an export', async () => {
+    const { folders, start, current, rows } = await world();
+    const [one, two] = folders;
+    const gate = await (await start(one)).serve();
+    fs.writeFileSync(join(one.path, 'zeros'), Buffer.alloc(8 * 2 ** 20));
+    // No disk of a test has room for this size.
+    const size = 2 ** 41;
+    const sparse = fs.openSync(join(one.path, 'sparse'), 'w');
+    fs.writeSync(sparse, 'last', size - 4);
+    await gate.pass();
+    await two.follow(current);
+    fs.writeSync(sparse, 'middle', size / 2);
+    fs.closeSync(sparse);
+    await gate.pass();
+    await two.follow(current);
+    expect(rows('number > 0')).toBe(2);
+    for (const root of [join(two.folder, 'ready'), await two.keep(current())]) {
+      await using file = await fs.promises.open(join(root, 'sparse'));
+      const textAt = async (at: number) => {
+        const { buffer, bytesRead } = await file.read(Buffer.alloc(6), 0, 6, at);
+        return buffer.toString('latin1', 0, bytesRead);
+      };
+      expect([await textAt(size / 2), await textAt(size - 4)]).toEqual(['middle', 'last']);
+      expect(fs.readFileSync(join(root, 'zeros')).equals(Buffer.alloc(8 * 2 ** 20))).toBe(true);
+      for (const name of ['zeros', 'sparse'])
+        expect(fs.statSync(join(root, name)).blocks * 512).toBeLessThan(2 ** 20);
+    }
+  });
+
+  test.each([0, 1, 2])(
+    'rule 26: a standby that misses batches has zeros wherever the file has them: seed %i',
+    async seed => {
+      const dice = new Dice(seed);
+      const { folders, start, current } = await world();
+      const [one, two] = folders;
+      const path = join(one.path, 'file');
+      const gate = await (await start(one)).serve();
+      const write = (bytes: Buffer) => {
+        const file = fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_CREAT);
+        fs.writeSync(file, bytes, 0, bytes.length, dice.between(0, 2 ** 21));
+        fs.closeSync(file);
+      };
+      const changes = [
+        () => write(Buffer.alloc(dice.between(1, 2 ** 20), dice.between(1, 255))),
+        () => write(Buffer.alloc(dice.between(1, 2 ** 20))),
+        () => fs.truncateSync(path, dice.between(0, 2 ** 19)),
+        () => fs.truncateSync(path, dice.between(2 ** 20, 2 ** 22)),
+        () => [fs.rmSync(path), fs.writeFileSync(path, '')],
+      ];
+      fs.writeFileSync(path, '');
+      for (let round = 0; round < 25; round++) {
+        for (let batches = dice.between(1, 4); batches > 0; batches--) {
+          for (let n = dice.between(1, 2); n > 0; n--) dice.pick(changes)();
+          await gate.pass();
+        }
+        await two.follow(current);
+        const copy = fs.readFileSync(join(two.folder, 'ready/file'));
+        expect(copy.equals(fs.readFileSync(path))).toBe(true);
+      }
+    },
+  );
+
+  test('rule 26: zeros keep their rows until the cluster has finished its upgrade', async () => {
+    using _ = vi.spyOn(RunState.prototype, 'clusterFormat', 'get').mockReturnValue(13);
+    const { folders, start, rows } = await world();
+    const gate = await (await start(folders[0])).serve();
+    fs.writeFileSync(join(folders[0].path, 'file'), '');
+    fs.truncateSync(join(folders[0].path, 'file'), 2 ** 20);
+    await gate.pass();
+    expect(rows('number > 0 AND length(bytes) = 16384')).toBe(64);
+    expect(rows(`number < 0 AND instr(bytes, CAST('holes' AS BLOB))`)).toBe(0);
   });
 
   test('a succession in a hurry still finds a file that was taken out of the copy', async () => {

@@ -3,7 +3,7 @@
 
 import { dlopen } from 'node:ffi';
 import * as fs from 'node:fs';
-import { type FileMap, mapFile } from '../../../../src/library/run/folder/linux.ts';
+import { type FileMap, mapFile } from '../../../../src/library/run/system/linux.ts';
 import type { Dice } from '../../../support/dice.ts';
 
 const PAGE = 4096;

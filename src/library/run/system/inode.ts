@@ -1,0 +1,8 @@
+// The identity of a file, which its path can't give: a file may have several names, and a name may pass to another file.
+
+import type { BigIntStats } from 'node:fs';
+
+/** An inode's number is unique only within its device. */
+export function inodeOf({ dev, ino }: BigIntStats): bigint {
+  return (dev << 64n) | ino;
+}

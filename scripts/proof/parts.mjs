@@ -203,7 +203,7 @@ export function proofParts(isNight) {
       ),
       frameworks: step(45, platform('frameworks')),
       'node-versions': step(15, node('test/platforms/node-versions.mjs')),
-      newcomer: step(45, node('test/platforms/newcomer.mjs', ...(isNight ? [] : ['26.1.0/11']))),
+      newcomer: step(45, node('test/platforms/newcomer.mjs', ...(isNight ? [] : ['26.9.0/11']))),
       site: step(15, node('scripts/site.mjs')),
     },
   };

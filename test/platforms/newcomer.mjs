@@ -21,7 +21,7 @@ import { Worker } from 'node:worker_threads';
 import { root } from '../../scripts/lib.mjs';
 import { fetchNode, fetchNpm } from '../support/fetch-tools.mjs';
 
-const PAIRS = ['26.1.0/11', '26/12'];
+const PAIRS = ['26.9.0/11', '26/12'];
 /** All that the copy finds in PATH, beside Node and npm. Every Linux has these. */
 const BASIC_PROGRAMS = [
   'sh',

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { NODE_MIN } from '../../src/core/base/system-node-version.ts';
 
-const ADVICE = 'Kontiki needs Node 26.1 or newer, but this is Node 24.16.0. Upgrade Node';
+const ADVICE = 'Kontiki needs Node 26.9 or newer, but this is Node 24.16.0. Upgrade Node';
 
 function runWith(versions: object, ...args: string[]) {
   const pretence = `const value = { ...process.versions, ...${JSON.stringify(versions)} };
@@ -44,8 +44,8 @@ test('kontiki run says that the application can keep its Node', () => {
 });
 
 test.each([
-  [{ node: '26.0.0' }, 1],
-  [{ node: '26.1.0' }, 0],
+  [{ node: '26.8.2' }, 1],
+  [{ node: '26.9.0' }, 0],
   [{ node: '26.10.0' }, 0],
   [{ node: '27.0.0' }, 0],
   [{ node: '24.3.0', bun: '1.5.0' }, 0],

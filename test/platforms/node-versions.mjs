@@ -2,7 +2,7 @@
 // from npm, and has each run the same sample of seeds and a small cluster. A seed must
 // give the same hash on all of them: chance, rounding and the order of promises are the language's,
 // never an engine's. Older releases must be refused with advice. Arguments replace the supported releases:
-// `node test/platforms/node-versions.mjs 26.4.0`.
+// `node test/platforms/node-versions.mjs 26.10.0`.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -12,10 +12,14 @@ import { pathToFileURL } from 'node:url';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/lib.mjs';
 import { fetchNode } from '../support/fetch-tools.mjs';
 
-const RELEASES = ['26.1.0', '26'];
+const RELEASES = ['26.9.0', '26'];
 const TOO_OLD = ['24'];
 const SEEDS = { core: 24, kv: 8, node: 8, production: 6 };
-const TUNING_TEST = ['run', '--root', root, 'src/cli/serve/gc-tuning.test.ts'];
+/** These depend on V8's flags, and on `node:ffi`, which is experimental. */
+const NATIVE_TESTS = [
+  'src/cli/serve/gc-tuning.test.ts',
+  'test/library/run/folder/epochs.long.test.ts',
+];
 const BASE_PORT = 24790;
 const SERVE_MS = 30_000;
 
@@ -41,7 +45,13 @@ try {
     const node = fetchNode(release, dir);
     const version = run(node, ['--version']).trim();
     const differing = firstDifference(expected, hashes(node));
-    run(node, [join(root, 'node_modules/vitest/vitest.mjs'), ...TUNING_TEST]);
+    run(node, [
+      join(root, 'node_modules/vitest/vitest.mjs'),
+      'run',
+      '--root',
+      root,
+      ...NATIVE_TESTS,
+    ]);
     const served = await serves(node);
     if (differing !== null || served !== null) failures += 1;
     console.log(

@@ -14,8 +14,7 @@ export interface NativeStatement {
   columns(): { name: string; type: string | null }[];
   setReturnArrays(enabled: boolean): void;
   setReadBigInts(enabled: boolean): void;
-  /** Missing in Node 26.1. */
-  close?(): void;
+  close(): void;
 }
 
 /** SQLite's code of the action, two names that depend on it, and the name of the database. */
@@ -72,44 +71,6 @@ export function sqlite(): NativeModule {
     nodeVersionProblem() ??
       'kontiki/sqlite needs the node:sqlite of Node 26, which this runtime lacks. Run it on Node, or use objectMachine().',
   );
-}
-
-/**
- * Frees a statement of about this size. Without close() only the garbage collector does that, which does not know the
- * size. It does count a buffer, whose pages take no memory while they are unused.
- */
-export function closeStatement(statement: NativeStatement, bytes: number): void {
-  if (statement.close) statement.close();
-  else Object.assign(statement, { weight: Buffer.allocUnsafeSlow(bytes) });
-}
-
-let hasStaleColumns: boolean | undefined;
-
-/**
- * In Node 26.1, all() counts the columns before SQLite prepares the statement again for a changed schema. So `SELECT *`
- * would depend on what a node has cached. iterate() is right there, but slower.
- */
-export function allRows(statement: NativeStatement, parameters: SqlParameters): Row[] {
-  hasStaleColumns ??= missesNewColumn();
-  if (!hasStaleColumns) return statement.all(...parameters);
-  const rows = statement.iterate(...parameters);
-  try {
-    return [...rows];
-  } finally {
-    rows.return?.();
-  }
-}
-
-function missesNewColumn(): boolean {
-  const db = new (sqlite().DatabaseSync)(':memory:');
-  try {
-    db.exec('CREATE TABLE t AS SELECT 1 AS a');
-    const statement = db.prepare('SELECT * FROM t');
-    db.exec('ALTER TABLE t ADD b');
-    return !('b' in statement.all()[0]!);
-  } finally {
-    db.close();
-  }
 }
 
 export const SQLITE_ERROR = 1;

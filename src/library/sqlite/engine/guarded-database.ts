@@ -1,7 +1,6 @@
 // The synchronous database that commands and reads are given, and the check of its parameters.
 
 import type { Database, PrepareOptions, Row, SqlParameters, Statement } from '../database.ts';
-import { allRows } from '../native.ts';
 import type { Connection } from './connection.ts';
 import type { UserStatement } from './user-statement.ts';
 
@@ -40,7 +39,7 @@ const getRow: Call<Row | undefined> = (statement, parameters, returnArrays, read
   statement.withOptions(returnArrays, readBigInts).get(...parameters);
 
 const getRows: Call<Row[]> = (statement, parameters, returnArrays, readBigInts) =>
-  allRows(statement.withOptions(returnArrays, readBigInts), parameters);
+  statement.withOptions(returnArrays, readBigInts).all(...parameters);
 
 /** By default `node:sqlite` rounds a row id above 2^53, or throws. */
 function runExactly(

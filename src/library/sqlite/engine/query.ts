@@ -2,7 +2,7 @@
 
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { Row, SqlParameters, SqlValue } from '../database.ts';
-import { allRows, type NativeStatement } from '../native.ts';
+import type { NativeStatement } from '../native.ts';
 import { kindOf, loggedTextOf, type StatementKind } from '../sql/statements.ts';
 import { tuningOf } from '../sql/tuning.ts';
 import type { Connection } from './connection.ts';
@@ -105,7 +105,7 @@ function resultOf(connection: Connection, query: Query): Result {
       return { rows: null, changes: count, lastInsertRowid: exact(lastInsertRowid) };
     }
     if (expected !== undefined && kind === 'change' && expected >= 0 && expected <= FEW_ROWS)
-      return { rows: null, changes: allRows(statement, parameters).length, lastInsertRowid: 0 };
+      return { rows: null, changes: statement.all(...parameters).length, lastInsertRowid: 0 };
     const cells = (shape === 'none' ? [] : rowsOf(statement, query)) as unknown as SqlValue[][];
     const count = shape === 'none' ? countRows(statement, parameters) : cells.length;
     const { columns } = prepared;
@@ -133,7 +133,7 @@ function countRows(statement: NativeStatement, parameters: SqlParameters): numbe
 function rowsOf(statement: NativeStatement, query: Query): Row[] {
   const { kind, isFirstOnly, parameters, budget } = query;
   if (budget !== undefined) return rowsWithin(budget, statement.iterate(...parameters));
-  if (kind !== 'read' || !isFirstOnly) return allRows(statement, parameters);
+  if (kind !== 'read' || !isFirstOnly) return statement.all(...parameters);
   const row = statement.get(...parameters);
   return row === undefined ? [] : [row];
 }

@@ -2,7 +2,7 @@
 // ids at random, so that nodes would differ. With AUTOINCREMENT it reports a full disk instead, which would stop them all.
 
 import type { SqlParameters } from '../database.ts';
-import { closeStatement, type NativeDatabase, type NativeStatement } from '../native.ts';
+import type { NativeDatabase, NativeStatement } from '../native.ts';
 import { keywordsIn, quoted } from '../sql/tokens.ts';
 
 /** Leaves room for the rows that one statement can add after it. */
@@ -114,8 +114,8 @@ export class UserStatement {
   }
 
   close(): void {
-    closeStatement(this.native, this.bytes);
-    this.#check?.close?.();
+    this.native.close();
+    this.#check?.close();
   }
 
   /** Call it before each run, because a statement is cached by its text, for callers with other options too. */

@@ -19,8 +19,6 @@ import { BUSY_MS } from './storage.ts';
 const PROCESSES_MAX = 2;
 const IDLE_MS = 10_000;
 const ROWS_PER_MESSAGE = 500;
-/** Closing a connection frees its statements, which Node 26.1 can't close one by one. */
-const READS_PER_CONNECTION = 100;
 
 /** Ends the process if the service has died during a statement. */
 const WATCHDOG = `setInterval(() => process.ppid === require('node:worker_threads').workerData || process.kill(process.pid, 'SIGKILL'), 500)`;
@@ -36,13 +34,11 @@ new Worker(${JSON.stringify(WATCHDOG)}, { eval: true, workerData: process.ppid }
 process.umask(0o077);
 process.send({ isReady: true });
 let db;
-let reads = 0;
 let isOutdated = false;
 function disconnectIfOutdated() {
   if (!isOutdated || db?.isTransaction) return;
   db?.close();
   db = undefined;
-  reads = 0;
   isOutdated = false;
 }
 process.on('message', ({ path, access, query, needsNewConnection, transaction }) => {
@@ -73,8 +69,7 @@ process.on('message', ({ path, access, query, needsNewConnection, transaction })
     }
     const changes = access.writes ? db.prepare('SELECT changes() AS n').get().n : 0;
     process.send({ rows, bytesLeft, changes, isLast: true, columns: statement.columns() });
-    statement.close?.();
-    isOutdated ||= ++reads >= ${READS_PER_CONNECTION};
+    statement.close();
     disconnectIfOutdated();
   } catch ({ message, code, errcode, errstr }) {
     // The statement may still hold its snapshot, which would keep the WAL from being emptied.

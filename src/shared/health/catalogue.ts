@@ -580,8 +580,9 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     only: 'library',
     severity: 'warning',
     meaning:
-      'The file system of --dir gives no sign of writes through memory maps. So each answer waits until all open files are compared, which has become slow.',
-    advice: 'Move --dir to a file system such as ext4, one node at a time.',
+      'Each answer waits for a check of the files in --dir that may be open for writing, and that check has become slow.',
+    advice:
+      'Move --dir to a file system such as ext4, one node at a time. If it is on one, run the launcher as root or as the owner of the files, or let the application keep fewer of them open.',
   },
   FOLDER_EMPTY: {
     only: 'library',

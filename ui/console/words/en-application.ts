@@ -13,7 +13,7 @@ const CAUSES: Partial<Record<ProblemName, string>> = {
   BACKUP_FAILING: 'its backups fail',
   FILE_SLOWS_ANSWERS: 'one file slows its answers',
   WRITE_UNREPORTED: 'a write was found late',
-  FOLDER_CHECK_SLOW: 'its file system slows its answers',
+  FOLDER_CHECK_SLOW: 'the check of its open files slows its answers',
   FOLDER_EMPTY: 'its folder is empty',
   FOLDER_PATHS_DIFFER: "its folder's path differs between the nodes",
   FOLDER_PATH_STORED: "it has stored one node's path",

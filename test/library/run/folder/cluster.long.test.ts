@@ -213,6 +213,6 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     const env = { DB: join(member.folder, 'outside.db') };
     await member.start({ env }).logs(/outside\.db for writing, which is outside --dir/);
     await member.stop();
-    await member.start({ env, flags: ['--ignore', env.DB] }).logs('is still empty');
+    await member.start({ env, flags: ['--ignore', env.DB] }).ready();
   });
 });

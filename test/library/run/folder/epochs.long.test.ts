@@ -20,8 +20,8 @@ import { IS_PROOF } from '../../../support/proof.ts';
 import { NEVER, oneNode, openGate } from './one-node.ts';
 import { describeFolder, stepsOf } from './steps.ts';
 
-async function world(ignored: string[] = []) {
-  const node = await oneNode();
+async function world(ignored: string[] = [], parent?: string) {
+  const node = await oneNode(parent);
   const open = (name: string) =>
     new LocalFolder(layoutOf({ dir: join(node.folder, name), files: [], ignored }, {}), () => {});
   const folders = [open('one'), open('two')] as [LocalFolder, LocalFolder];
@@ -383,6 +383,21 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     fs.closeSync(writer);
     await expect.poll(countAfterAnswer, { timeout: 30_000 }).toBe(0);
     expect(compared).not.toHaveBeenCalled();
+  });
+
+  test('rule 24: the verdict says when each answer waits for a long comparison', async () => {
+    const { folders, start } = await world(undefined, '/dev/shm');
+    const { path, problems } = folders[0];
+    const gate = await (await start(folders[0])).serve();
+    const names = async () => {
+      await gate.pass();
+      return problems.all.map(({ name }) => name);
+    };
+    const file = fs.openSync(join(path, 'large'), 'w');
+    fs.ftruncateSync(file, 20 * 2 ** 20);
+    await expect.poll(names, { timeout: 30_000 }).toContain('FOLDER_CHECK_SLOW');
+    fs.closeSync(file);
+    await expect.poll(names, { timeout: 30_000 }).not.toContain('FOLDER_CHECK_SLOW');
   });
 
   test('rule 26: an uploaded WAL keeps all its bytes, and one that SQLite uses is read in part', async () => {

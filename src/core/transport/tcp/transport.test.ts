@@ -206,7 +206,7 @@ describe('strangers', () => {
     node.transport.setPeers([{ id: 2, address: peer.address }]);
     // It accepts this node, whose cluster may still have an old format.
     (await peer.connection(1)).send(helloBytes(old));
-    await node.until(() => /Upgrade all nodes to 0\.12 first/.test(node.link(2).problem ?? ''));
+    await node.until(() => /Upgrade all nodes to 0\.13 first/.test(node.link(2).problem ?? ''));
     assert.ok(node.logged('PEER_REFUSED'));
   });
 

@@ -83,6 +83,7 @@ test('each call refuses a key that is no string, and an unknown option', async (
   for (const call of calls) {
     await expect(call(5 as never, {})).rejects.toThrow('a map key must be a string');
     await expect(call('', { timeoutMs: 1, ttlMs: 1 })).rejects.toThrow('no option ttlMs');
+    await expect(call('', 5000 as never)).rejects.toThrow('are an object');
   }
   await expect(map.entries({ prefix: 'a' } as object)).rejects.toThrow('no option prefix');
   await expect(map.watch({ timeoutMs: 1 } as object).next()).rejects.toThrow('no option timeoutMs');

@@ -107,6 +107,10 @@ export class SharedMap<T> {
 
   /** With an ignored `ttlMs` or `lock`, a key would never expire, or a write would not be fenced. */
   #checkedOptions(options: CallOptions, names: readonly string[] = OPTIONS): CallOptions {
+    if (typeof options !== 'object')
+      throw this.#store.invalid(
+        `the options of a map's call are an object with ${names.join(', ')}.`,
+      );
     const [unknown] =
       Object.entries(options ?? {}).find(
         ([name, value]) => value !== undefined && !names.includes(name),

@@ -33,7 +33,10 @@ export interface VerifiedBackup {
 export interface FirstSnapshot {
   /** At least 2: a node that joins a cluster at index 1 writes that entry itself. */
   readonly index: LogIndex;
-  /** The image for the state machine's restore(). It throws before its end if the backup is damaged or has changed. */
+  /**
+   * The image for the state machine's restore(). It throws before its end if the backup is damaged or has changed.
+   * A StandingError stops the node, which is then still empty. After any other error the load is retried.
+   */
   readonly content: AsyncIterable<Uint8Array>;
 }
 

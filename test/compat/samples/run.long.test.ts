@@ -49,18 +49,21 @@ async function expectRefusal(member: Member, start: Start, step: string): Promis
   ]);
 }
 
-/** The last member may wait for a majority once the others have ended, so all are stopped. */
-async function expectAnyRefusal(
+/** One member restores for all, so only that member is refused. The others wait for it. */
+async function expectRefusedRestore(
   cluster: Launchers,
+  { directory }: Sample,
   start: (member: Member) => Start,
   step: string,
 ): Promise<void> {
+  const stored = (): string[] => readdirSync(directory, { recursive: true, encoding: 'utf8' });
+  const before = stored();
   const ended = cluster.members.map(member =>
     member.start(start(member)).exited.then(code => [code, member.log]),
   );
-  expect(await Promise.race(ended)).toEqual([1, expect.stringContaining(step)]);
+  expect(await Promise.race(ended)).toEqual([1, expect.stringMatching(step)]);
   await cluster.stopAll();
-  expect(cluster.starts).toEqual([]);
+  expect([cluster.starts, stored()]).toEqual([[], before]);
 }
 
 function restoring({ directory }: Sample): Promise<Launchers> {
@@ -124,10 +127,11 @@ describe.each(RELEASES_WITH_FOLDER)('a folder that %s has stored', release => {
     await expectFolder(await cluster.active());
   });
 
-  test('empty members that restore the backup refuse --file-only, and keep their data for --dir', async () => {
+  test('empty members that restore the backup refuse --file-only, write no backup, and then start with --dir', async () => {
     using backup = new Sample(release, 'run-folder-backup');
     await using cluster = await restoring(backup);
-    await expectAnyRefusal(cluster, () => ({}), 'Start this node with --dir');
+    const steps = 'backups of a cluster with a folder.*with --dir.*a new backup location';
+    await expectRefusedRestore(cluster, backup, () => ({}), steps);
     await Promise.all(cluster.members.map(member => member.start(withDir(member)).ready()));
     await expectFolder(await cluster.active());
     expect(cluster.members.flatMap(launcherFolders)).toEqual(Array(3).fill('app.kontiki'));
@@ -180,10 +184,11 @@ describe('a move that 0.13 has made or begun', () => {
     expect(await first.call('add', 'a')).toBe(1);
   });
 
-  test('empty members that restore the backup of that cluster refuse --dir, and keep their data for --file-only', async () => {
+  test('empty members that restore the backup of that cluster refuse --dir, write no backup, and then start with --file-only', async () => {
     using backup = new Sample('68ec00e', 'run-halfway-backup');
     await using cluster = await restoring(backup);
-    await expectAnyRefusal(cluster, withDir, 'Start this node with --file-only');
+    const steps = 'backups of a cluster with one file.*with --file-only.*a new backup location';
+    await expectRefusedRestore(cluster, backup, withDir, steps);
     await cluster.startAll();
     await expectContents(await cluster.active());
     expect(cluster.members.flatMap(launcherFolders)).toEqual(Array(3).fill('data.db.kontiki'));

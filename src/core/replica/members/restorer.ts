@@ -14,7 +14,7 @@ import {
 import type { SnapshotMeta } from '../../raft/types.ts';
 import type { LogStore, SnapshotWriter } from '../../storage/log-store.ts';
 import type { VerifiedBackup } from '../backup-location.ts';
-import { startError } from '../driver/errors.ts';
+import { StandingError, startError } from '../driver/errors.ts';
 import type { MembershipParts } from './core-host.ts';
 import { explainRestoredBefore } from './restore-texts.ts';
 
@@ -63,8 +63,13 @@ export class Restorer {
   async load(effect: LoadEffect): Promise<void> {
     const { signal } = this.#work;
     this.#verification = null;
-    const problem = await this.#write(effect, signal).then(() => null, messageOf);
+    const failure = await this.#write(effect, signal).then(
+      () => null,
+      (error: unknown) => ({ error }),
+    );
     if (signal.aborted) return;
+    if (failure?.error instanceof StandingError) return this.#parts.driver.fail(failure.error);
+    const problem = failure && messageOf(failure.error);
     const what =
       effect.checksum === IMPORT ? `import ${this.#parts.imports}` : 'restore the backup';
     if (problem !== null) this.#parts.log('error', `could not ${what}: ${problem}`);

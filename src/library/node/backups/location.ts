@@ -15,7 +15,7 @@ import { HAS_TRANSACTIONS, otherFormError } from '../tables/transaction-table.ts
 import { backupId, CATALOGS, describeBackup } from './catalog.ts';
 import { firstIndex } from './first-index.ts';
 import { BackupReader, verifyBackup } from './format.ts';
-import { replayedImage } from './log/replay.ts';
+import { acceptedImage, replayedImage } from './log/replay.ts';
 import { planReplay, type ReplayContext, type ReplayPlan } from './log/replay-plan.ts';
 import { withRestorePoints } from './log/restore-points.ts';
 import { StoredLog } from './log/stored-log.ts';
@@ -139,7 +139,11 @@ function locationOf(
         const token = header.token + (point ? point.plan.index - header.index : 0);
         const index = firstIndex({ ...header, token }, wallOf(clock));
         const stored = checkedImage(reader, point?.checksum ?? checksum);
-        const image = point ? replayedImage(point.plan, stored, contextOf(limit)) : stored;
+        const image = point
+          ? replayedImage(point.plan, stored, contextOf(limit))
+          : replay?.replayable
+            ? acceptedImage(header.index, stored, contextOf(limit))
+            : stored;
         return { index, content: restoredImage(image, book, limit) };
       } catch (error) {
         limit.end();

@@ -23,4 +23,6 @@ export interface Replayable {
     readonly directory: string | null;
     remove(): Promise<void>;
   };
+  /** Returns the reason why no cluster may begin with the backup that a temporary machine has restored, or null. */
+  readonly refusalOf?: ((restored: DurableStateMachine<never, unknown>) => string | null) | undefined;
 }

@@ -49,6 +49,15 @@ export function refusalOf(stored: DataKind, hasDir: boolean): string | null {
   return null;
 }
 
+/** Like refusalOf(), for a backup that empty members are about to restore. */
+export function backupRefusalOf(stored: DataKind, hasDir: boolean): string | null {
+  if (stored === 'folder' && !hasDir)
+    return 'the backup location has the backups of a cluster with a folder, so --file alone would lose the other files. To restore them, start the nodes with --dir. To begin a new cluster with one file, give them a new backup location.';
+  if (stored === 'file' && hasDir)
+    return `the backup location has the backups of a cluster with one file, so --dir can't restore them. To restore them, start the nodes with --file-only and the earlier --file. To begin a new cluster with a folder, give them a new backup location (${MOVE_RECIPE}).`;
+  return null;
+}
+
 /** A node that starts empty beside its own data could bootstrap a cluster with an empty database. */
 export function homeOf(facts: HomeFacts): Home {
   return facts.hasDir ? homeWithDir(facts) : homeWithFile(facts);

@@ -1,7 +1,7 @@
 // The launchers' replicated state in a sqliteDatabase(): local reads, and transactions that are retried until they commit.
 
 import { pause } from '../../../core/base/clock.ts';
-import { KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
+import { KontikiError, messageOf, TRANSIENT_CODES } from '../../../core/base/errors.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
 import type { Database, SqlValue } from '../../sqlite/database.ts';
@@ -24,7 +24,7 @@ import {
 } from '../../sqlite/import-export/page-tables.ts';
 import type { SqlDraft } from '../../sqlite/machine/drafts.ts';
 import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
-import { refusalOf } from '../decisions/data-kind.ts';
+import { backupRefusalOf, type DataKind, refusalOf } from '../decisions/data-kind.ts';
 import { EMPTY_ROSTER, type Roster, type RosterChange } from '../decisions/roster.ts';
 
 export type RunNode = KontikiNode<SqliteDatabase>;
@@ -36,6 +36,8 @@ const RETRY_MS = 20;
 const ROSTER_TABLE = 'CREATE TABLE kontiki_run_roster (json TEXT)';
 const READ_ROSTER = 'SELECT json FROM kontiki_run_roster';
 const TABLES = `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB '_kontiki*'`;
+const OF_LIBRARY =
+  'the data directory or the backup belongs to a program that uses Kontiki as a library or a preload. Write its database to a file with `kontiki backup export`, put that file at the path of --file, and use a new data directory and backup location. After a preload, its numbers may need a correction (docs/operate/from-preload.md).';
 
 export class RunState {
   /** The number of local reads that have failed. After one, the state may have been repaired. */
@@ -80,10 +82,7 @@ export class RunState {
       if (tables.length === 0) {
         for (const text of [...PAGE_TABLES, ROSTER_TABLE]) sql.run(text);
         sql.run('INSERT INTO kontiki_run_roster VALUES (?)', JSON.stringify(EMPTY_ROSTER));
-      } else if (!tables.includes(POINTER_TABLE))
-        throw new UnusableState(
-          'the data directory or the backup belongs to a program that uses Kontiki as a library or a preload. Write its database to a file with `kontiki backup export`, put that file at the path of --file, and use a new data directory and backup location. After a preload, its numbers may need a correction (docs/operate/from-preload.md).',
-        );
+      } else if (!tables.includes(POINTER_TABLE)) throw new UnusableState(OF_LIBRARY);
       const pointer = sql.all<Pointer>(READ_POINTER)[0]!;
       try {
         checkedPointer(pointer);
@@ -151,10 +150,31 @@ export class RunState {
 }
 
 /** Rule 29: the error for a launcher that has --dir while the cluster has a single file, or the reverse. */
-export function otherKindOf({ batch, format }: Pointer, hasDir: boolean): UnusableState | null {
-  const kind = format === FORMATS.folder ? 'folder' : 'file';
-  const refusal = refusalOf(batch === 0 ? 'none' : kind, hasDir);
+export function otherKindOf(pointer: Pointer, hasDir: boolean): UnusableState | null {
+  const refusal = refusalOf(kindOf(pointer), hasDir);
   return refusal === null ? null : new UnusableState(refusal);
+}
+
+/**
+ * Rule 29: the reason why RunState.open() would refuse the database of a backup, or null. A restored cluster replaces its
+ * predecessor in the backup location, so the refusal must come before the restore.
+ */
+export function restoreRefusalOf(db: Database, hasDir: boolean): string | null {
+  const tables = db.prepare<{ name: string }>(TABLES).all();
+  if (tables.length === 0) return null;
+  if (!tables.some(({ name }) => name === POINTER_TABLE)) return OF_LIBRARY;
+  const pointer = db.prepare<Pointer>(READ_POINTER).get()!;
+  try {
+    checkedPointer(pointer);
+  } catch (error) {
+    return messageOf(error);
+  }
+  return backupRefusalOf(kindOf(pointer), hasDir);
+}
+
+function kindOf({ batch, format }: Pointer): DataKind {
+  if (batch === 0) return 'none';
+  return format === FORMATS.folder ? 'folder' : 'file';
 }
 
 export function changeRoster(sql: Statements, change: RosterChange): void {

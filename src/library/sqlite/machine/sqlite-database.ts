@@ -27,6 +27,8 @@ export interface SqliteDatabase extends DurableStateMachine<never, unknown> {
   readonly db: Database;
 }
 
+type BackupRefusal = (restored: Database) => string | null;
+
 /**
  * Creates a replicated SQLite database, as the `machine` of one node. Use it through database(node), libsqlClient(node) or
  * `kontiki/kysely`.
@@ -42,6 +44,11 @@ export function sqliteDatabase(options: SqliteDatabaseOptions = {}): SqliteDatab
 /** @internal A sqliteDatabase() for `kontiki run`: one node makes nearly all transactions, and the file shrinks. */
 export function oneWriterDatabase(): SqliteDatabase {
   return new Machine(undefined, true);
+}
+
+/** @internal A oneWriterDatabase() whose node stops instead of restoring a backup for which `refusalOf` returns a reason. */
+export function guardedDatabase(refusalOf: BackupRefusal): SqliteDatabase {
+  return new Machine(undefined, true, refusalOf);
 }
 
 /** @internal `temporaryPath` gives the directory for a replay. Without one, the replay runs in memory. */
@@ -63,12 +70,16 @@ export function sqliteReplay(temporaryPath: () => string | null = () => null): R
 class Machine extends BaseMachine<never> {
   readonly [TRANSACTION_ENGINE]: SqlEngine;
   readonly [IMPORT_SOURCE]: ImportSource | undefined;
-  readonly [REPLAYABLE] = sqliteReplay(() => this.database.storage.temporaryFile());
+  readonly [REPLAYABLE]: Replayable;
   protected readonly name = 'sqliteDatabase()';
   protected readonly rules: { hasDrafts: true; shrinks: boolean; explain: () => null };
 
-  constructor(importFrom: string | undefined, hasOneWriter = false) {
+  constructor(importFrom: string | undefined, hasOneWriter = false, refusalOf?: BackupRefusal) {
     super();
+    this[REPLAYABLE] = {
+      ...sqliteReplay(() => this.database.storage.temporaryFile()),
+      refusalOf: refusalOf && (restored => refusalOf((restored as SqliteDatabase).db)),
+    };
     this.rules = { hasDrafts: true, shrinks: hasOneWriter, explain: () => null };
     this[TRANSACTION_ENGINE] = new SqlEngine(() => this.database, hasOneWriter);
     if (importFrom === undefined) return;

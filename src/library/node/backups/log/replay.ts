@@ -1,9 +1,10 @@
 // Applies segments to their backup in a temporary database, with the code that applies a node's own log.
 
 import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
-import type { Entry } from '../../../../core/raft/types.ts';
+import type { Entry, LogIndex } from '../../../../core/raft/types.ts';
 import { replayEntries } from '../../../../core/replica/driver/apply/rebuild.ts';
 import { LIMITS } from '../../../../core/replica/driver/driver-types.ts';
+import { StandingError } from '../../../../core/replica/driver/errors.ts';
 import { openState } from '../../durable/open-state.ts';
 import { runsAlone } from '../../formats/envelope.ts';
 import { REPLIES } from '../../formats/reply.ts';
@@ -20,13 +21,39 @@ type Machine = TypedMachine<AnyStateMachine>;
 const BATCH_BYTES = 64 * 1024;
 
 /** Yields the state machine's image at the plan's index. `image` is that of the plan's backup. */
-export async function* replayedImage(
+export function replayedImage(
   plan: ReplayPlan,
   image: AsyncIterable<Uint8Array>,
   context: ReplayContext,
+): AsyncIterable<Uint8Array> {
+  if (plan.segments.length === 0) return acceptedImage(plan.backup.position, image, context);
+  return rebuiltImage(plan.backup.position, image, context, machine =>
+    applySegments(machine, plan, context).catch(error => {
+      if (!isDamage(error)) throw error;
+      const { index } = machine.applied;
+      const { time } = plan.segments.find(({ last }) => last.index === index) ?? plan.backup;
+      throw stoppedError(error.text, plan, { index, time });
+    }),
+  );
+}
+
+/** Yields the image of a backup at `index`, unless the state machine refuses it. */
+export function acceptedImage(
+  index: LogIndex,
+  image: AsyncIterable<Uint8Array>,
+  context: ReplayContext,
+): AsyncIterable<Uint8Array> {
+  if (context.replayable.refusalOf === undefined) return image;
+  return rebuiltImage(index, image, context, async () => {});
+}
+
+/** A refusal comes before the first byte, and after the replay, because the full backup may be older than all data. */
+async function* rebuiltImage(
+  index: LogIndex,
+  image: AsyncIterable<Uint8Array>,
+  { clock, replayable }: ReplayContext,
+  replay: (machine: Machine) => Promise<void>,
 ): AsyncGenerator<Uint8Array, void> {
-  if (plan.segments.length === 0) return yield* image;
-  const { clock, replayable } = context;
   const { machine: database, directory, remove } = replayable.temporary();
   const settings = {
     now: () => clock.now(),
@@ -38,14 +65,12 @@ export async function* replayedImage(
     const machine: Machine = new TypedMachine(database, {}, settings, opened);
     const failures: unknown[] = [];
     await machine.load(error => failures.push(error));
-    await machine.restore({ term: 1, index: plan.backup.position }, image);
-    await applySegments(machine, plan, context).catch(error => {
-      if (!isDamage(error)) throw error;
-      const { index } = machine.applied;
-      const { time } = plan.segments.find(({ last }) => last.index === index) ?? plan.backup;
-      throw stoppedError(error.text, plan, { index, time });
-    });
+    await machine.restore({ term: 1, index }, image);
+    await replay(machine);
     if (failures.length > 0) throw failures[0];
+    const refusal = replayable.refusalOf?.(database) ?? null;
+    if (refusal !== null)
+      throw new StandingError(new KontikiError('STORAGE_MISMATCH', 'not-applied', refusal));
     yield* machine.snapshot().content();
   } finally {
     await database.close().finally(remove);

@@ -20,7 +20,7 @@ async function started(script: string) {
     dataDir: undefined,
     backupDirectory: undefined,
     log,
-  })() as Data;
+  }).take() as Data;
   const file = data.local;
   const db = new (sqlite().DatabaseSync)(file.path);
   db.exec('PRAGMA synchronous = OFF; CREATE TABLE t (a)');

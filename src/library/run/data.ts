@@ -6,7 +6,7 @@ import type { Log } from '../../core/base/log.ts';
 import { LocalFile } from './file/database-file.ts';
 import { ownFolderOf, targetOf } from './file/local-data.ts';
 import { OtherState } from './file/other-state.ts';
-import { type EarlierFolder, findEarlierFolder } from './folder/earlier-node.ts';
+import { type EarlierFolder, findEarlierFolder, type Paths } from './folder/earlier-node.ts';
 import { FolderAttachment } from './folder/folder-attachment.ts';
 import { type FolderSettings, type Layout, layoutOf } from './folder/layout.ts';
 import { LocalFolder } from './folder/local-folder.ts';
@@ -38,25 +38,25 @@ export function dataDirOf(settings: DataSettings, given: string | undefined): st
   return targetOf(resolve(given ?? join(ownFolderOf(path), 'node')));
 }
 
-/**
- * Checks the settings. The function that it returns throws PathInUse while another launcher has the path. If that function
- * returns an EarlierFolder, call it again after the rename.
- */
-export function dataTaker(
-  settings: DataSettings,
-  context: DataContext,
-): () => Data | EarlierFolder {
+export interface DataTaker {
+  readonly paths: Paths;
+  /** Throws PathInUse while another launcher has the path. If it returns an EarlierFolder, call it again after the rename. */
+  take(): Data | EarlierFolder;
+}
+
+/** Checks the settings. */
+export function dataTaker(settings: DataSettings, context: DataContext): DataTaker {
   const { backupDirectory, log } = context;
   const dataDir = dataDirOf(settings, context.dataDir);
   if ('file' in settings) {
     const path = targetOf(resolve(settings.file));
     const paths = { path, hasDir: false, databases: [], dataDir };
-    return () => findEarlierFolder(paths) ?? takeFile(path, dataDir, log);
+    return { paths, take: () => findEarlierFolder(paths) ?? takeFile(path, dataDir, log) };
   }
   const apart = { "the node's data": context.dataDir, 'the backups': backupDirectory };
   const layout = layoutOf(settings, apart);
   const paths = { path: layout.path, hasDir: true, databases: layout.databases, dataDir };
-  return () => findEarlierFolder(paths) ?? takeFolder(layout, log);
+  return { paths, take: () => findEarlierFolder(paths) ?? takeFolder(layout, log) };
 }
 
 function takeFile(path: string, dataDir: string, log: Log): Data {

@@ -33,7 +33,11 @@ export async function takeEarlier(earlier: EarlierFolder, context: EarlierContex
     const checked = checkFlag(node, hasDir, signal).then(() => (isAllowed = true));
     await Promise.race([signalled, node.closed, checked]);
   } catch (error) {
-    if (!signal.aborted) throw error;
+    if (signal.aborted) return;
+    if (!(error instanceof UnusableState)) throw error;
+    throw new UnusableState(
+      `${error.message} If ${path} belongs to another application, create the empty folder ${target}.`,
+    );
   } finally {
     await node.close();
   }

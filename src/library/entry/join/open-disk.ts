@@ -150,7 +150,7 @@ function checkBackupPlace({ backups, dataDir }: AnyJoinOptions): void {
 }
 
 /** Null also if the file can't be read: opening the storage then reports or repairs that. */
-async function storedIdentity(dataDir: string) {
+export async function storedIdentity(dataDir: string) {
   const disk = new NodeDisk(dataDir);
   try {
     return await readIdentity(disk, await disk.list(''));

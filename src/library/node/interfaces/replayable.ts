@@ -24,5 +24,7 @@ export interface Replayable {
     remove(): Promise<void>;
   };
   /** Returns the reason why no cluster may begin with the backup that a temporary machine has restored, or null. */
-  readonly refusalOf?: ((restored: DurableStateMachine<never, unknown>) => string | null) | undefined;
+  readonly refusalOf?:
+    | ((restored: DurableStateMachine<never, unknown>) => string | null)
+    | undefined;
 }

@@ -1,5 +1,14 @@
 import { expect, test } from 'vitest';
-import { backupRefusalOf, refusalOf } from './data-kind.ts';
+import {
+  backupRefusalOf,
+  hiddenFolder,
+  type OtherFolder,
+  refusalOf,
+  runningCluster,
+} from './data-kind.ts';
+
+const NAMED: OtherFolder = { path: 'data.db.kontiki', cluster: 7, isNamed: true };
+const UNNAMED: OtherFolder = { path: 'wiki.db.kontiki', cluster: 8, isNamed: false };
 
 // folder/earlier-node.test.ts tests homeOf() with real folders.
 test("rule 29: the cluster's data decides which flag opens it", () => {
@@ -14,4 +23,23 @@ test("rule 29: a backup's data decides which flag restores it", () => {
   expect(backupRefusalOf('folder', false)).toMatch(/with a folder.*--dir.*new backup location/);
   expect([backupRefusalOf('file', false), backupRefusalOf('folder', true)]).toEqual([null, null]);
   expect([backupRefusalOf('none', false), backupRefusalOf('none', true)]).toEqual([null, null]);
+});
+
+test("rule 29: an empty node stays away from a cluster that has this machine's other launcher", () => {
+  const found = (ownCluster: number, ...clusters: number[]) =>
+    runningCluster(
+      [NAMED, UNNAMED],
+      ownCluster,
+      clusters.map((cluster, i) => ({ cluster, address: `peer-${i}` })),
+    );
+  expect(found(0, 0, 7)).toEqual({ folder: NAMED.path, address: 'peer-1' });
+  expect(found(9, 8, 9)).toEqual({ folder: UNNAMED.path, address: 'peer-0' });
+  expect([found(0), found(0, 0, 0), found(0, 9, 9), found(7, 7)]).toEqual([null, null, null, null]);
+});
+
+test('rule 29: only a cluster without data can hide a database, and only one with the same name', () => {
+  expect(hiddenFolder([UNNAMED, NAMED], 'none', false)).toBe(NAMED.path);
+  expect(hiddenFolder([NAMED], 'folder', false)).toBe(null);
+  expect(hiddenFolder([NAMED], 'none', true)).toBe(null);
+  expect(hiddenFolder([UNNAMED], 'none', false)).toBe(null);
 });

@@ -63,6 +63,46 @@ export function homeOf(facts: HomeFacts): Home {
   return facts.hasDir ? homeWithDir(facts) : homeWithFile(facts);
 }
 
+/** The folder of a launcher that has had data in a cluster with the other flag. */
+export type OtherFolder = Pick<NearbyFolder, 'path' | 'cluster' | 'isNamed'>;
+
+export interface PeerAnswer {
+  readonly address: string;
+  /** 0 if the peer is empty. */
+  readonly cluster: number;
+}
+
+/**
+ * The folder whose cluster answers at a peer's address. An empty node would replace this machine's member in that cluster, and
+ * be refused only afterwards.
+ * @param ownCluster From the record in the launcher's own folder. A cluster that has gained its folder under 0.13 is in both.
+ */
+export function runningCluster(
+  others: readonly OtherFolder[],
+  ownCluster: number,
+  answers: readonly PeerAnswer[],
+): { readonly folder: string; readonly address: string } | null {
+  for (const { address, cluster } of answers) {
+    const other = others.find(one => one.cluster === cluster && cluster !== ownCluster);
+    if (other !== undefined) return { folder: other.path, address };
+  }
+  return null;
+}
+
+/**
+ * The folder whose database an application would hide with an empty one, if it started now. Only the cluster knows that no member
+ * has files, so this is decided last.
+ * @param isSeparate The user has said that this is another application.
+ */
+export function hiddenFolder(
+  others: readonly OtherFolder[],
+  stored: DataKind,
+  isSeparate: boolean,
+): string | null {
+  if (stored !== 'none' || isSeparate) return null;
+  return others.find(one => one.isNamed)?.path ?? null;
+}
+
 export function hasHadFolder({ isFolder, cluster }: NearbyFolder): boolean {
   return isFolder && cluster !== 0;
 }

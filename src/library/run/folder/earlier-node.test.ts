@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { PathInUse, PathRecord, type Recorded } from '../file/path-record.ts';
-import { findEarlierFolder, type Paths } from './earlier-node.ts';
+import { emptyStartRefusal, findEarlierFolder, otherFolders, type Paths } from './earlier-node.ts';
 
 const FILE: Recorded = { cluster: 7 };
 const FOLDER: Recorded = { cluster: 7, isFolder: true };
@@ -110,6 +110,37 @@ test('rule 29: the earlier folder is locked until it is renamed, and a placehold
   const paths = pathsOf(disk.root, 'app');
   using earlier = findEarlierFolder(paths)!;
   expect(() => findEarlierFolder(paths)).toThrow(PathInUse);
+  expect(() => findEarlierFolder(paths)).toThrow('another application, create the empty folder');
   earlier.rename();
   expect([fs.readdirSync(disk.root), findEarlierFolder(paths)]).toEqual([['app.kontiki'], null]);
+});
+
+test.each<[string, Volume, string[]]>([
+  ['app', { 'data.db': FILE, 'app/data.db': FILE }, ['data.db.kontiki', 'app/data.db.kontiki']],
+  ['app', { app: FILE, other: FOLDER, 'data.db': { cluster: 0 } }, []],
+  ['data.db', { app: FOLDER, 'other.db': FILE, other: REFUSED }, ['app.kontiki']],
+  ['app/data.db', { app: FOLDER }, ['app.kontiki']],
+])('rule 29: for %s beside %j, the folders of the other flag are %j', (name, volume, expected) => {
+  using disk = volumeWith(volume);
+  const found = otherFolders(pathsOf(disk.root, name, 'elsewhere'));
+  expect(found.map(({ path }) => relative(disk.root, path))).toEqual(expected);
+});
+
+test('rule 29: an empty start is refused until the user creates the folder that the error names', () => {
+  using disk = volumeWith({ 'data.db': FILE, app: REFUSED });
+  const paths = pathsOf(disk.root, 'app');
+  expect(findEarlierFolder(paths)).toBe(null);
+  fs.mkdirSync(
+    /would start empty.*empty folder (\S+)/.exec(emptyStartRefusal(paths, 'none')!)![1]!,
+  );
+  expect(emptyStartRefusal(paths, 'none')).toBe(null);
+});
+
+test("rule 29: a launcher's folder that the user has created still allows an empty start once it is in use", () => {
+  using disk = volumeWith({ 'data.db': FILE });
+  const paths = pathsOf(disk.root, 'app');
+  fs.mkdirSync(`${paths.path}.kontiki`);
+  expect(findEarlierFolder(paths)).toBe(null);
+  new PathRecord(paths.path, `${paths.path}.kontiki`).close();
+  expect([findEarlierFolder(paths), emptyStartRefusal(paths, 'none')]).toEqual([null, null]);
 });

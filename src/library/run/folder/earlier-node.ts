@@ -1,5 +1,5 @@
 // Rule 29: finds the launcher's folder that this node has had with the other of --dir and --file-only, and renames it once the
-// cluster has accepted the present flag.
+// cluster has accepted the present flag. Such a folder also keeps a new node from starting empty.
 
 import * as fs from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -10,12 +10,22 @@ import { isInside } from '../../../core/base/system-path.ts';
 import { unreachable } from '../../../core/raft/assert.ts';
 import { locate, parentOf } from '../../sqlite/import-export/folder-entries.ts';
 import { walk } from '../copy/disk.ts';
-import { hasHadFolder, homeOf, type NearbyFolder } from '../decisions/data-kind.ts';
+import {
+  type DataKind,
+  hasHadFolder,
+  hiddenFolder,
+  homeOf,
+  MOVE_RECIPE,
+  type NearbyFolder,
+  type OtherFolder,
+} from '../decisions/data-kind.ts';
 import { ownFolderOf } from '../file/local-data.ts';
-import { PathRecord, recordedIn } from '../file/path-record.ts';
+import { PathInUse, PathRecord, recordedIn } from '../file/path-record.ts';
 import { statOf } from '../file/sqlite-files.ts';
 
 const END = '.kontiki';
+/** A folder in the launcher's own. It says that a launcher with the same name of a database belongs to another application. */
+const SEPARATE = 'separate';
 const ONE_FILE_STEP = 'start it with --file-only as before. If its cluster has a folder, ';
 
 /** The paths of a launcher's settings. They are absolute, and without links. */
@@ -44,7 +54,14 @@ export class EarlierFolder implements Disposable {
     const isMoved = isInside(dataDir, this.target);
     this.dataDir = isMoved ? join(folder, relative(this.target, dataDir)) : dataDir;
     this.#hasDir = hasDir;
-    this.#record = new PathRecord(dataPathOf(folder), folder);
+    try {
+      this.#record = new PathRecord(dataPathOf(folder), folder);
+    } catch (error) {
+      if (!(error instanceof PathInUse)) throw error;
+      throw new PathInUse(
+        `${error.message} (if that is another application, create the empty folder ${this.target})`,
+      );
+    }
   }
 
   /** The node must be closed. */
@@ -66,6 +83,9 @@ export class EarlierFolder implements Disposable {
 export function findEarlierFolder(paths: Paths): EarlierFolder | null {
   const own = ownFolderOf(paths.path);
   const hasOwn = fs.existsSync(own);
+  // The refusals ask for an empty folder, and the launcher is about to fill it.
+  if (hasOwn && namesIn(own).length === 0 && othersAmong(namedFolders(paths), paths).length > 0)
+    fs.mkdirSync(join(own, SEPARATE), { recursive: true });
   const home = homeOf({
     hasDir: paths.hasDir,
     hasOwn,
@@ -94,10 +114,37 @@ export function findEarlierFolder(paths: Paths): EarlierFolder | null {
   }
 }
 
+/** The reason why the application must not start on the cluster's data, or null. */
+export function emptyStartRefusal(paths: Paths, stored: DataKind): string | null {
+  const separate = join(ownFolderOf(paths.path), SEPARATE);
+  const folder = hiddenFolder(
+    othersAmong(namedFolders(paths), paths),
+    stored,
+    fs.existsSync(separate),
+  );
+  if (folder === null) return null;
+  return `this node would start empty, because no member has files in ${paths.path}, but ${folder} has the data of a launcher with one file. If that is this node, start all nodes with their earlier flags. For the move to a folder, copy the database first (${MOVE_RECIPE}). If it belongs to another application, create the empty folder ${separate} on each node.`;
+}
+
+/** Unlike findEarlierFolder(), it also has those whose node is elsewhere. */
+export function otherFolders(paths: Paths): OtherFolder[] {
+  const { path, hasDir } = paths;
+  const nested = hasDir ? namedFolders(paths) : foldersAround(path);
+  return othersAmong([...foldersBeside(path), ...nested], paths);
+}
+
+function othersAmong(folders: readonly string[], paths: Paths): OtherFolder[] {
+  const [own, named] = [ownFolderOf(paths.path), namedFolders(paths)];
+  return [...new Set(folders)].flatMap(folder => {
+    const { cluster, isFolder = false } = recordedIn(folder);
+    const isOther = folder !== own && cluster !== 0 && isFolder !== paths.hasDir;
+    return isOther ? [{ path: folder, cluster, isNamed: named.includes(folder) }] : [];
+  });
+}
+
 function nearbyFolders(paths: Paths, hasOwn: boolean): NearbyFolder[] {
-  const { path, hasDir, databases, dataDir } = paths;
-  const parent = dirname(path);
-  const named = databases.flatMap(file => [file, join(parent, basename(file))]).map(ownFolderOf);
+  const { path, hasDir, dataDir } = paths;
+  const named = namedFolders(paths);
   const described = (place: NearbyFolder['place'], folders: readonly string[]): NearbyFolder[] =>
     folders
       .filter(folder => fs.existsSync(join(folder, 'lock')))
@@ -108,13 +155,9 @@ function nearbyFolders(paths: Paths, hasOwn: boolean): NearbyFolder[] {
       'inside',
       named.filter(one => isInside(one, path)),
     );
-  const siblings = namesIn(parent).filter(name => name.endsWith(END));
   const nearby = [
     ...(hasDir ? described('inside', foldersIn(path)) : described('around', foldersAround(path))),
-    ...described(
-      'beside',
-      siblings.map(name => join(parent, name)),
-    ),
+    ...described('beside', foldersBeside(path)),
   ];
   // A rename would take the node's data away from the path of --data-dir.
   return nearby.filter(one => hasHadFolder(one) || !isInside(dataDir, one.path));
@@ -132,6 +175,17 @@ function factsOf(folder: string): Omit<NearbyFolder, 'place' | 'isNamed'> {
     hasNode: fs.existsSync(join(folder, 'node')),
     hasFile: statOf(file)?.isFile() === true || isStandby,
   };
+}
+
+/** The folders that launchers of these databases would have, inside --dir or beside it. */
+function namedFolders({ path, databases }: Paths): string[] {
+  return databases.flatMap(file => [file, join(dirname(path), basename(file))]).map(ownFolderOf);
+}
+
+function foldersBeside(path: string): string[] {
+  const parent = dirname(path);
+  const names = namesIn(parent).filter(name => name.endsWith(END));
+  return names.map(name => join(parent, name));
 }
 
 function foldersIn(root: string): string[] {

@@ -172,7 +172,7 @@ export function restoreRefusalOf(db: Database, hasDir: boolean): string | null {
   return backupRefusalOf(kindOf(pointer), hasDir);
 }
 
-function kindOf({ batch, format }: Pointer): DataKind {
+export function kindOf({ batch, format }: Pointer): DataKind {
   if (batch === 0) return 'none';
   return format === FORMATS.folder ? 'folder' : 'file';
 }

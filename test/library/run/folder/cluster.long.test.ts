@@ -127,24 +127,38 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     );
 
   test('rule 29: a cluster with one file refuses --dir, and moves to a folder as "From one file to a folder" says', async () => {
-    await using cluster = await Launchers.start(3, () => ({ dataDir: null }));
+    const env = { KONTIKI_SECRET: 'a-secret-of-the-tests-with-enough-characters' };
+    await using cluster = await Launchers.start(3, () => ({ dataDir: null, env }));
     const source = await cluster.active();
     const [one, two] = cluster.others(source);
     await source.call('add', 'a');
     await one.stop();
     expect([await one.start(withDir(one)).exited, one.log]).toEqual([
       1,
-      expect.stringContaining('Start this node with --file-only'),
+      expect.stringMatching(/with --file-only.*another application, create the empty folder/),
     ]);
     expect(fs.readdirSync(one.folder)).toEqual(['data.db.kontiki']);
+    const moved = (member: Member, name?: string): Member =>
+      member.start({
+        ...withDir(member),
+        dataDir: join(member.folder, 'app-node'),
+        env: { KONTIKI_NAME: name },
+      });
+    // With the old name, the empty node would replace this member in the running cluster.
+    for (const name of [undefined, 'app-folder']) {
+      expect([await moved(one, name).exited, one.log]).toEqual([
+        64,
+        expect.stringMatching(/that cluster still runs.*stop all its nodes/),
+      ]);
+      expect(fs.existsSync(join(one.folder, 'app-node'))).toBe(false);
+    }
 
     fs.mkdirSync(dirOf(source));
     const copy = `VACUUM INTO '${join(dirOf(source), 'data.db')}'`;
     expect(await source.admin(['sql', '--write', copy])).toMatchObject({ code: 0 });
     put(dirOf(source), { upload: 'kept' });
     await cluster.stopAll();
-    for (const member of cluster.members)
-      member.start({ ...withDir(member), dataDir: join(member.folder, 'app-node') });
+    for (const member of cluster.members) moved(member, 'app-folder');
     await Promise.all(cluster.members.map(member => member.ready()));
     await (await cluster.active()).stop('SIGKILL');
     const next = await cluster.active();
@@ -152,8 +166,26 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
 
     // The way back.
     await cluster.stopAll('SIGKILL');
-    for (const member of [source, two]) member.start();
+    for (const member of [one, two]) member.start();
     expect(await (await cluster.active()).call('get', 'a')).toBe(1);
+  });
+
+  test('rule 29: no application starts on an empty folder beside the launcher of its database', async () => {
+    await using cluster = await Launchers.start(1);
+    const [member] = cluster.members as [Member];
+    await member.call('add', 'a');
+    await member.stop();
+    // The refusal lasts, although the first attempt creates the launcher's folder.
+    for (let attempt = 1; attempt <= 2; attempt++)
+      expect([await member.start(withDir(member)).exited, member.log]).toEqual([
+        1,
+        expect.stringContaining('this node would start empty'),
+      ]);
+    expect(cluster.starts).toHaveLength(1);
+    fs.mkdirSync(dirOf(member), { recursive: true });
+    fs.copyFileSync(member.file, join(dirOf(member), 'data.db'));
+    await member.start(withDir(member)).ready();
+    expect(await member.call('get', 'a')).toBe(1);
   });
 
   test('rules 16 and 27: a cluster of one follows a restore by the application, and adopts changes after its stop', async () => {

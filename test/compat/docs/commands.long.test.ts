@@ -223,6 +223,9 @@ for (const line of ['docs/guide/lab.md', 'docs/guide/lab-service.md'].flatMap(pa
   commandsOf(page),
 ))
   tried.add(line);
+/** test/library/run/folder/cluster.long.test.ts follows the move from one file to a folder. */
+for (const line of commandsOf('docs/reference/run.md'))
+  if (line.includes('/data/app')) tried.add(line);
 
 test.each(SIMULATIONS)(
   'the pages of the simulator: %s',

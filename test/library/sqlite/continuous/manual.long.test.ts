@@ -66,6 +66,8 @@ test.skipIf(!hasProgram('minio'))(
     const [port] = await freePorts(1);
     const env = {
       KONTIKI_ADMIN_PORT: String(port),
+      // The page asks for it in a container.
+      KONTIKI_ONE_MACHINE: 'true',
       ...COMPILE_CACHE,
       PATH: process.env['PATH'],
       HOME: sandbox.folder,

@@ -1,9 +1,11 @@
 // `kontiki run`: whole HTTP requests to one small application, beside the same application on PostgreSQL with two standbys
 // and quorum commit. Both systems keep running, and take short turns. `--large` measures databases of these sizes instead,
-// and `--folder` a folder of that many megabytes.
+// and `--folder` a folder of that many megabytes. `--peer` compares with another build, also with open, static and large files.
 //
 //   npm run bench -- run [--rounds 5] [--seconds 2] [--large 20,2000] [--folder 1000 [--files 10000]]
+//                        [--peer OTHER/dist/cli/main.js]
 
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Launchers, until } from '../test/library/run/launchers.ts';
 import { freePorts } from '../test/support/process-ports.ts';
@@ -11,6 +13,7 @@ import { requirePostgres, startPostgres } from './peers/servers.ts';
 import { requireLinux, requirePackage } from './peers/set-up.ts';
 import { quorumOf } from './peers/sqlite/postgres-quorum.ts';
 import { Testbed } from './peers/testbed.ts';
+import { compareBuilds } from './run/builds.ts';
 import { measureFolder } from './run/folder.ts';
 import { measureLarge } from './run/large.ts';
 import { APP, agent, LOADS, rateOf, request, withDir } from './run/requests.ts';
@@ -25,6 +28,7 @@ const { values } = parseArgs({
     large: { type: 'string' },
     folder: { type: 'string' },
     files: { type: 'string' },
+    peer: { type: 'string' },
   },
 });
 const turnMs = 1000 * positive('seconds', values.seconds);
@@ -79,7 +83,9 @@ async function compare(): Promise<void> {
 }
 
 requireLinux();
-if (values.folder !== undefined) {
+if (values.peer !== undefined) {
+  await compareBuilds(resolve(values.peer), positive('rounds', values.rounds), turnMs);
+} else if (values.folder !== undefined) {
   const megabytes = positive('folder', values.folder);
   const files = positive('files', values.files ?? `${10 * megabytes}`);
   await measureFolder({ megabytes, files, rounds: positive('rounds', values.rounds), turnMs });

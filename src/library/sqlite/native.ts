@@ -64,7 +64,7 @@ interface NativeModule {
 let loaded: NativeModule | undefined;
 
 export function sqlite(): NativeModule {
-  loaded ??= { ...(process.getBuiltinModule('node:sqlite') as NativeModule) };
+  loaded ??= { ...(process.getBuiltinModule('node:sqlite') as unknown as NativeModule) };
   const { setAuthorizer, serialize } = loaded.DatabaseSync?.prototype ?? {};
   if (setAuthorizer !== undefined && serialize !== undefined) return loaded;
   throw invalid(

@@ -149,6 +149,7 @@ class Draft implements ViewHost {
   }
 
   abort(): void {
+    for (const overlay of this.#overlays) overlay.abort();
     for (const undo of this.#undos.reverse()) undo();
   }
 

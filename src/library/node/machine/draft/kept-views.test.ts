@@ -92,6 +92,11 @@ test.each<[string, ...Command[]]>([
   ['reads', (_, { user, map, set }) => [user, map.size, [...map], set.size, set.has(2)]],
   ['clones', (_, { state }) => structuredClone(state)],
   ['changes nothing', (_, { user, map, set }) => [(user.cents = 3), map.delete('x'), set.add(1)]],
+  ["reads the command's own change", (state, { user }) => ++state.user.cents && user.cents],
+  [
+    'fills an array that the command has replaced',
+    (state, { user }) => (state.user.tags = []) && user.tags.push(1),
+  ],
   ['pushes to an array', (_, { list }) => list.push({ n: 2 })],
   ['sets a date and bytes', (_, { date, bytes }) => [date.setTime(5), (bytes[0] = 5)]],
   [
@@ -128,11 +133,50 @@ test('a kept view does not show the changes of a refused command, and a query ca
   expect(() => (kept.user.cents = 5)).toThrow(REFUSAL);
 });
 
-test('a write through a plain kept object fails if the commit would overwrite it', () => {
-  const { apply } = replica();
-  apply((state, kept) => (state.user = kept.user = { cents: 0 }));
-  const both: Command = (state, { user }) => [(state.user.cents += 1), (user.cents += 500)];
-  expect(() => apply(both)).toThrow(REFUSAL);
+const keepPlain: Command = (state, kept) => {
+  Object.assign(kept, initial());
+  Object.assign(state, kept);
+};
+
+test.each<[string, Command]>([
+  ['adds to a field', (state, { user }) => [(state.user.cents += 1), (user.cents += 500)]],
+  ['sets a field back', (state, { user }) => [(state.user.cents = 5), (user.cents = 1)]],
+  ['adds and deletes a field', (state, { user }) => [(state.user.lock = 1), delete user.lock]],
+  ['adds and deletes a key', (state, { map }) => state.map.set('b', 1) && map.delete('b')],
+  ['adds two keys', (state, { map }) => state.map.set('b', 1) && map.set('c', 1).size],
+  ['fills and clears a set', (state, { set }) => state.set.add(2) && set.clear()],
+  ['replaces and fills an array', (state, { user }) => (state.user.tags = []) && user.tags.push(1)],
+])('a command that %s through the state and a plain kept object loses no write', (_, command) => {
+  const { apply, text } = replica();
+  const [state, kept] = [initial(), {}];
+  apply(keepPlain);
+  keepPlain(state, kept);
+  expect([apply(command), text()]).toEqual([command(state, kept), jsonTextOf(state)]);
+});
+
+test.each<[string, Command]>([
+  ['field', (state, { user }) => delete state.user.cents && (user.cents = 1)],
+  [
+    'key',
+    (state, { map }) => {
+      const value = map.get('a');
+      state.map.delete('a');
+      map.set('a', value);
+    },
+  ],
+])('a command fails if it deletes a %s, and sets it again through a kept object', (_, command) => {
+  for (const keeper of [keepPlain, keep]) {
+    const { apply } = replica();
+    apply(keeper);
+    expect(() => apply(command)).toThrow(REFUSAL);
+  }
+});
+
+test('an entry of cluster format 13 overwrites what it has written through a plain kept object', () => {
+  const { apply, text } = replica();
+  apply(keepPlain, OLD);
+  apply((state, { user }) => [(state.user.cents += 1), (user.cents += 500)], OLD);
+  expect(text()).toContain('"cents":2,');
 });
 
 test('an entry of cluster format 13 keeps its write in the view', () => {

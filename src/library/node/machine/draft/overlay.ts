@@ -1,4 +1,5 @@
-// The uncommitted changes of a map, set or object. They are kept beside it, because a deleted key could not be put back in its place.
+// The uncommitted changes of a map, set or object. A deletion is kept beside it, because the key could not be put back in its
+// place. Other changes go into it at once and are undone at an abort, so that an object which the program has kept shows them.
 
 import { type Lifetime, placeOfLateWrite } from './kept-views.ts';
 
@@ -24,14 +25,19 @@ export class Overlay<K> {
   skipped = 0;
   readonly #base: Keyed<K>;
   readonly #lifetime: Lifetime;
+  /** False for an entry before cluster format 14, and for a base that is the view of one. */
+  readonly #isInPlace: boolean;
   #changed: Map<K, unknown> | null = null;
   #removed: Set<K> | null = null;
-  /** New keys, and those that were removed and set again. Both come last. */
+  /** The keys that were removed and set again, and the new keys that are not in the base yet. Both come last. */
   #added: Map<K, unknown> | null = null;
-  /** Each written key, with the value that the base had for it then. */
+  /** Each key that is written beside the base, with the value that the base had for it then. */
   #written: Written<K> | null = null;
+  /** Each key that is written in place, with its value before. */
+  #undo: Written<K> | null = null;
 
-  constructor(base: Keyed<K>, lifetime: Lifetime) {
+  constructor(base: Keyed<K>, lifetime: Lifetime, isInPlace: boolean) {
+    this.#isInPlace = isInPlace;
     this.#base = base;
     this.#lifetime = lifetime;
   }
@@ -59,20 +65,27 @@ export class Overlay<K> {
 
   set(key: K, value: unknown): void {
     const before = this.#baseValue(key);
-    if (this.#writesThrough(key, before, value)) this.#base.set(key, value);
-    else if (before === ABSENT || this.#removed?.has(key))
-      (this.#added ??= new Map()).set(key, value);
-    else (this.#changed ??= new Map()).set(key, value);
+    const comesLast = before === ABSENT || this.#removed?.has(key);
+    if (this.#isLateForState(before, value)) this.#base.set(key, value);
+    else if (this.#writesInPlace && (before === ABSENT ? this.#added === null : !comesLast))
+      this.#setInPlace(key, before, value);
+    else {
+      this.#noteWrite(key);
+      (comesLast ? (this.#added ??= new Map()) : (this.#changed ??= new Map())).set(key, value);
+    }
   }
 
   delete(key: K): boolean {
     const before = this.#baseValue(key);
-    if (this.#writesThrough(key, before, ABSENT)) {
+    if (this.#isLateForState(before, ABSENT)) {
       this.#base.delete(key);
       return before !== ABSENT;
     }
     if (this.#added?.delete(key)) return true;
     if (before === ABSENT || this.#removed?.has(key)) return false;
+    // Otherwise a kept object could set the old value again unnoticed.
+    if (this.#writesInPlace) this.#setInPlace(key, before, undefined);
+    this.#noteWrite(key);
     this.#changed?.delete(key);
     (this.#removed ??= new Set()).add(key);
     return true;
@@ -94,18 +107,36 @@ export class Overlay<K> {
     if (this.#added !== null) for (const [key, value] of this.#added) base.set(key, value);
   }
 
+  abort(): void {
+    for (let one = this.#undo; one !== null; one = one.previous)
+      if (one.before === ABSENT) this.#base.delete(one.key);
+      else this.#base.set(one.key, one.before);
+  }
+
   /** Forgets the changes, so that a kept view shows the base. */
   release(): void {
-    this.#changed = this.#removed = this.#added = this.#written = null;
+    this.#changed = this.#removed = this.#added = this.#written = this.#undo = null;
     this.skipped = 0;
   }
 
-  /** Call it before each write. Returns whether the write belongs into the base. */
-  #writesThrough(key: K, before: unknown, value: unknown): boolean {
+  get #writesInPlace(): boolean {
+    return this.#isInPlace && !this.#lifetime.hasEnded;
+  }
+
+  /** Call it before each write. Returns whether the command has ended, and the write belongs into the base. */
+  #isLateForState(before: unknown, value: unknown): boolean {
     const lifetime = this.#lifetime;
-    if (lifetime.hasEnded) return placeOfLateWrite(lifetime, !Object.is(before, value)) === 'state';
-    if (lifetime.isGuarded) this.#written = { key, before, previous: this.#written };
-    return false;
+    return lifetime.hasEnded && placeOfLateWrite(lifetime, !Object.is(before, value)) === 'state';
+  }
+
+  #setInPlace(key: K, before: unknown, value: unknown): void {
+    this.#base.set(key, value);
+    this.#undo = { key, before, previous: this.#undo };
+  }
+
+  #noteWrite(key: K): void {
+    if (this.#lifetime.isGuarded)
+      this.#written = { key, before: this.#baseValue(key), previous: this.#written };
   }
 
   #baseValue(key: K): unknown {

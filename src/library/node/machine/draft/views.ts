@@ -99,7 +99,7 @@ export class ObjectHandler extends Handler implements ProxyHandler<Fields> {
       delete: key => void delete target[key],
       keys: () => Reflect.ownKeys(target),
     };
-    this.#overlay = new Overlay(base, this.host);
+    this.#overlay = new Overlay(base, this.host, isWrittenInPlace(this.host, target));
     this.host.onCommit(this.#overlay);
     return this.#overlay;
   }
@@ -199,7 +199,8 @@ export class CollectionHandler extends Handler implements ProxyHandler<Collectio
 
   constructor(host: ViewHost, target: Collection) {
     super(host);
-    this.#overlay = new Overlay(target instanceof Map ? target : keysOf(target), host);
+    const base = target instanceof Map ? target : keysOf(target);
+    this.#overlay = new Overlay(base, host, isWrittenInPlace(host, target));
     host.onCommit(this.#overlay);
   }
 
@@ -271,6 +272,11 @@ export class CollectionHandler extends Handler implements ProxyHandler<Collectio
     if (this.#overlay.skipped > SKIPPED_KEYS_MAX) this.host.giveUp();
     return this.#overlay.keys().map(key => this.host.view(key));
   }
+}
+
+/** The state may contain the view of an older entry, which takes writes only during a commit. */
+function isWrittenInPlace(host: ViewHost, target: object): boolean {
+  return host.isGuarded && (target as Fields)[HOST] === undefined;
 }
 
 function keysOf(set: Set<unknown>): Keyed<unknown> {

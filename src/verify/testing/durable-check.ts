@@ -240,7 +240,7 @@ class Run {
 function answerOf(machine: AnyDurable, command: unknown, context: StampedContext): object {
   if (context.index === 1) {
     const { schema } = describeMachine(machine);
-    schema?.migrate(schema.migrations, context);
+    schema?.migrate(schema.migrations, context, true);
     return {};
   }
   try {

@@ -8,8 +8,12 @@ export const HAS_SCHEMA: unique symbol = Symbol.for('kontiki.schema');
 export interface MachineSchema {
   readonly migrations: readonly string[];
   readonly commands: readonly string[];
-  /** Runs migrations after those that the state has, as atomically as a command. */
-  migrate(migrations: readonly string[], context: StampedContext): void;
+  /**
+   * Runs migrations after those that the state has, as atomically as a command.
+   *
+   * @param isNew Whether the cluster has no commands yet, so that only migrations have changed the state.
+   */
+  migrate(migrations: readonly string[], context: StampedContext, isNew: boolean): void;
   /** Whether the migration rebuilds tables. It then runs without other migrations. */
   isRebuild?(migration: string): boolean;
   /** Whether the command uses what only a later migration creates. It changes nothing. */

@@ -102,7 +102,11 @@ class Machine extends BaseMachine<{ readonly type: string }> {
       migrations,
       commands: Object.keys(commands),
       isRebuild,
-      migrate: (scripts, context) => migrate(this.database, scripts, context),
+      migrate: (scripts, context, isNew) => {
+        // A new cluster repeats a history that can't be changed any more, and has no rows of users yet.
+        const isGuarded = context.stamp?.format !== undefined && !isNew;
+        migrate(this.database, scripts, context, isGuarded);
+      },
       needsMigration: (command, context) => this.#needsMigration(command, context),
     };
     for (const script of migrations) tryMigration(this.#latest, script);
@@ -171,7 +175,6 @@ class Machine extends BaseMachine<{ readonly type: string }> {
   }
 }
 
-/** Its stamp has no `format`, because a cluster may have applied the migration under the rules of an older one. */
 const ANY_CONTEXT: StampedContext = { index: 1, term: 1, stamp: { time: 0, seed: 0 } };
 
 /** Never calls then() of an ORM's query, which would run it. */
@@ -192,6 +195,7 @@ function migrate(
   database: OpenDatabase,
   scripts: readonly string[],
   context: StampedContext,
+  isGuarded: boolean,
 ): void {
   const from = database.schemaVersion;
   const own = commandContext(context);
@@ -200,7 +204,7 @@ function migrate(
   const run = () => {
     for (const [i, sql] of scripts.entries()) {
       try {
-        if (rebuilds) rebuild(database, sql, own, context.stamp?.format !== undefined);
+        if (rebuilds) rebuild(database, sql, own, isGuarded);
         else database.writable.exec(sql);
       } catch (cause) {
         const why = messageOf(cause).replace(/\.$/, '');
@@ -240,7 +244,7 @@ function tryMigration(database: OpenDatabase, script: string): void {
       `migration ${database.schemaVersion + 1} has ${bytes} bytes, but the limit is ${STEP_BYTES_MAX}. Split it, or bring existing data in with sqliteDatabase({ importFrom }).`,
     );
   try {
-    migrate(database, [script], ANY_CONTEXT);
+    migrate(database, [script], ANY_CONTEXT, false);
     database.endBatch(new Map());
   } catch (error) {
     const [statement] = statementsOf(database.storage.writer.unfinishedScript ?? '');

@@ -5,13 +5,18 @@ import { invalid } from '../../core/base/check-options.ts';
 import { nodeVersionProblem } from '../../core/base/system-node-version.ts';
 import type { Row, SqlParameters, SqlValue } from './database.ts';
 
+export interface ResultColumn {
+  name: string;
+  type: string | null;
+}
+
 export interface NativeStatement {
   readonly sourceSQL: string;
   get(...parameters: SqlParameters): Row | undefined;
   all(...parameters: SqlParameters): Row[];
   iterate(...parameters: SqlParameters): IterableIterator<Row>;
   run(...parameters: SqlParameters): { changes: number | bigint; lastInsertRowid: number | bigint };
-  columns(): { name: string; type: string | null }[];
+  columns(): (ResultColumn & { table: string | null; column: string | null })[];
   setReturnArrays(enabled: boolean): void;
   setReadBigInts(enabled: boolean): void;
   /** Missing in Node 26.1. */

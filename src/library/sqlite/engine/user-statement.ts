@@ -2,7 +2,12 @@
 // ids at random, so that nodes would differ. With AUTOINCREMENT it reports a full disk instead, which would stop them all.
 
 import type { SqlParameters } from '../database.ts';
-import { closeStatement, type NativeDatabase, type NativeStatement } from '../native.ts';
+import {
+  closeStatement,
+  type NativeDatabase,
+  type NativeStatement,
+  type ResultColumn,
+} from '../native.ts';
 import { keywordsIn, quoted } from '../sql/tokens.ts';
 
 /** Leaves room for the rows that one statement can add after it. */
@@ -83,10 +88,10 @@ export class UserStatement {
   readonly #written = new Map<string, Set<string | null>>();
   /** Null if it can't set a row id, and undefined until that is known. */
   #check: NativeStatement | null | undefined;
-  #columns: ReturnType<NativeStatement['columns']> | undefined;
+  #columns: ResultColumn[] | undefined;
 
   /** Read it after a run, for which SQLite may have prepared the statement again. */
-  get columns(): Readonly<ReturnType<NativeStatement['columns']>> {
+  get columns(): readonly ResultColumn[] {
     this.#columns ??= this.native.columns().map(({ name, type }) => ({ name, type }));
     return this.#columns;
   }

@@ -2,66 +2,53 @@
 // over. The tables at its end can't show that, because every child has a parent again. The check only reads.
 
 import type { Connection } from '../engine/connection.ts';
-import { sqlite } from '../native.ts';
 import { savepointOf } from '../sql/control-statements.ts';
 import { keywordsIn, quoted, verbOf } from '../sql/tokens.ts';
 import { newNameIn } from './dropped-parents.ts';
 import { FreedKeys } from './freed-keys.ts';
-import { count, DEFINITIONS, hasTable, keysTo, REPLACES } from './key-actions.ts';
+import { type Columns, count, DEFINITIONS, hasTable, keysTo } from './key-actions.ts';
 import { missingKeysOf } from './orphans.ts';
 import {
-  columnsOf,
   folded,
   foreignKeysTo,
+  idOf,
   isAmongKeys,
-  keyTextOf,
+  isSameKey,
+  isSameList,
+  keyWithin,
   listOf,
   type ParentKey,
   parentKeysOf,
-  rowTextOf,
-  valuesOf,
+  referencedKeys,
+  storedColumnsOf,
 } from './parent-keys.ts';
-import { digestOf, type Reported, RowWatch, type WatchedKey } from './row-watch.ts';
-import { copiesOf, type Fills, selectedNames, uncopiedKeys } from './table-copies.ts';
+import { type RowEvent, RowWatch } from './row-watch.ts';
+import { layoutOf, type Row, readRows, type Shape, valueColumnsOf } from './same-rows.ts';
+import { hasReplace, type Writes, writesOf } from './statement-writes.ts';
+import {
+  type Copy,
+  isFilledBy,
+  TableCopies,
+  type Transfer,
+  uncopiedKeys,
+  wholeCopy,
+} from './table-copies.ts';
 
-const TRIGGER = `SELECT sql FROM sqlite_schema WHERE type = 'trigger' AND name = ?`;
-
-interface Loss {
-  readonly key: ParentKey;
-  readonly keys: readonly string[];
-}
-
-/** A parent table that was dropped or renamed, and whose rows are not all back. */
-interface Awaited {
-  /** The keys that were missing before. */
-  readonly oldOrphans: ReadonlySet<string>;
-  /** The tables from which the rows may come back, each with the parents that it lacks. */
-  readonly copies: readonly { readonly table: string; readonly lacks?: Loss }[];
-}
+/** The rows of a smaller table are always read before it is dropped. */
+const STAND_IN_ROWS_MIN = 1000;
 
 /** The part that a rollback to a savepoint restores. */
 interface Findings {
   readonly freed: FreedKeys;
-  readonly awaited: Map<string, Awaited>;
+  /** The parent tables that were dropped or renamed and whose rows are not all back, each with the keys that were missing before. */
+  readonly awaited: Map<string, ReadonlySet<string>>;
   /** The tables in which a REPLACE has deleted rows. SQLite does not report those, so any later row may have such a key. */
   readonly replaced: Set<string>;
-  readonly fills: Fills;
-}
-
-/** The tables that a statement writes, also through triggers. */
-interface Writes {
-  readonly inserted: readonly string[];
-  readonly updated: readonly string[];
-  readonly deleted: readonly string[];
-  /** The table that it creates, drops or alters. */
-  readonly defined: string | null;
-  readonly selected: ReadonlySet<string>;
-  readonly mayReplace: boolean;
-  readonly hasKeys?: boolean;
+  readonly copies: TableCopies;
 }
 
 interface Parent {
-  readonly keys: readonly (ParentKey & WatchedKey)[];
+  readonly keys: readonly (ParentKey & { readonly shape: Shape })[];
   /** Whether a constraint of the table has REPLACE. */
   readonly mayReplace: boolean;
 }
@@ -74,14 +61,18 @@ export class DeletedParents {
   readonly #writes = new Map<string, Writes>();
   readonly #parents = new Map<string, Parent>();
 
-  /** @param fills Those of the migration's earlier transactions. */
-  constructor(fills: Fills = new Map()) {
-    const freed = new FreedKeys();
-    this.#found = { freed, awaited: new Map(), replaced: new Set(), fills: new Map(fills) };
+  /** @param copies Those of the migration's earlier transactions. */
+  constructor(copies: TableCopies | null = null) {
+    this.#found = {
+      freed: new FreedKeys(),
+      awaited: new Map(),
+      replaced: new Set(),
+      copies: copies?.copy() ?? new TableCopies(),
+    };
   }
 
-  get fills(): Fills {
-    return this.#found.fills;
+  get copies(): TableCopies {
+    return this.#found.copies;
   }
 
   /**
@@ -120,17 +111,29 @@ export class DeletedParents {
   }
 
   #change<T>(connection: Connection, writes: Writes, run: () => T): T {
-    const { freed, awaited } = this.#found;
+    const { freed, copies } = this.#found;
     const { inserted, updated, deleted } = writes;
-    freed.prune(connection, [...inserted, ...updated]);
-    const reports = new Map<WatchedKey, Reported>();
-    const tables = new Set([...inserted, ...updated, ...deleted]);
-    const notes = [...tables].flatMap(table =>
-      this.#watchTable(connection, table, writes, reports),
+    const tables = [...new Set([...inserted, ...updated, ...deleted])];
+    const transfers = copies.transfersOf(connection, writes.selection);
+    const onlyRestores = (key: ParentKey, standIns: readonly Copy[]) => {
+      const transfer = transferTo(key, transfers);
+      const isFromStandIn = standIns.some(({ table }) => table === transfer?.source);
+      return isFromStandIn && transfer!.isPure && ![...updated, ...deleted].includes(key.parent);
+    };
+    freed.listStandIns(
+      connection,
+      (key, standIns) =>
+        standIns.some(({ table }) => tables.includes(table)) ||
+        (tables.includes(key.parent) && !onlyRestores(key, standIns)),
     );
+    freed.prune(connection, [...inserted, ...updated]);
+    const notes = [
+      ...tables.flatMap(table => this.#watchParent(connection, table, writes, transfers)),
+      copies.follow(connection, this.#watch, writes, transfers),
+    ];
     let hasFailed = true;
     try {
-      const result = reports.size === 0 ? run() : this.#watch.during(connection, reports, run);
+      const result = this.#watch.during(connection, run);
       hasFailed = false;
       return result;
     } finally {
@@ -138,144 +141,177 @@ export class DeletedParents {
       if (connection.native.isTransaction) {
         for (const note of notes) note(hasFailed);
         if (updated.length + deleted.length > 0) freed.childrenChanged();
-        for (const table of inserted) {
-          if (!hasFailed) this.#noteFill(table, writes);
-          if (isFromCopy(writes, awaited.get(table))) this.#checkReturn(connection, table);
-        }
+        for (const { table } of transfers) this.#checkReturn(connection, table);
       }
     }
   }
 
-  /** Returns the functions that take note of the table's freed keys after the statement. */
-  #watchTable(
+  /** Returns the functions that take note of the table's freed and taken keys after the statement. */
+  #watchParent(
     connection: Connection,
     table: string,
     writes: Writes,
-    reports: Map<WatchedKey, Reported>,
+    transfers: readonly Transfer[],
   ): ((hasFailed: boolean) => void)[] {
-    const { freed, awaited, replaced } = this.#found;
+    const { freed, replaced } = this.#found;
     const parent = this.#parentOf(connection, table);
     if (parent.keys.length === 0) return [];
-    const givesKeys = writes.inserted.includes(table) || writes.updated.includes(table);
+    const [deletes, updates] = [writes.deleted.includes(table), writes.updated.includes(table)];
+    const givesKeys = updates || writes.inserted.includes(table);
     const mayReplace = givesKeys && !writes.hasKeys && (writes.mayReplace || parent.mayReplace);
-    const restores = isFromCopy(writes, awaited.get(table));
-    const takesOldKeys = awaited.has(table) && !restores;
-    const watchesNew = givesKeys && (mayReplace || takesOldKeys || replaced.has(table));
-    if (!watchesNew && !writes.deleted.includes(table)) return [];
+    if (deletes || updates || mayReplace) freed.settle(connection, table);
     const rows = () => count(connection, `SELECT count(*) AS n FROM ${quoted(table)}`);
     // Counting reads the whole table, so it is left out where it would change nothing.
-    const counts =
-      mayReplace && (restores || !replaced.has(table)) && hasChildren(connection, table);
+    const counts = mayReplace && !replaced.has(table) && hasChildren(connection, table);
     const rowsBefore = counts ? rows() : 0;
     return parent.keys.map(key => {
-      const seen: Reported = { deleted: [], inserted: [], rekeyed: [], digests: [] };
-      reports.set(key, seen);
-      if (writes.deleted.includes(table)) this.#watch.add(connection, key, 'deleted');
-      if (watchesNew)
-        for (const event of ['inserted', 'rekeyed'] as const)
-          this.#watch.add(connection, key, event);
+      const { columns, shape } = key;
+      const watch = (event: RowEvent, isNeeded: boolean, values?: readonly string[]) =>
+        isNeeded ? this.#watch.add(connection, event, table, columns, values) : [];
+      const mayTakeOver =
+        givesKeys && (deletes || mayReplace || replaced.has(table) || freed.has(key));
+      const transfer = transferTo(key, transfers);
+      const deleted = watch('deleted', deletes, shape.columns);
+      const displaced = watch('displaced', mayReplace, shape.columns);
+      const [inserted, rekeyed] = [watch('inserted', mayTakeOver), watch('rekeyed', mayTakeOver)];
+      const unkeyed = watch('unkeyed', mayTakeOver && transfer?.isPure === false);
       return hasFailed => {
-        const { deleted, digests, inserted, rekeyed } = seen;
-        const concerns = writes.hasKeys ? 'withoutAction' : 'all';
         // A statement that fails is undone, except under OR FAIL.
-        if (hasFailed)
-          return freed.add(key, absentKeys(connection, key, deleted), concerns, digests);
-        freed.add(key, deleted, concerns, digests);
+        const gone = hasFailed ? absentRows(connection, key, deleted) : deleted;
+        freed.add(key, gone, writes.hasKeys ? 'withoutAction' : 'all', shape);
         const taken = [...inserted, ...rekeyed];
-        const hasReplaced = counts && rows() < rowsBefore + inserted.length - deleted.length;
-        if (hasReplaced) replaced.add(table);
-        // Under a foreign key without an action, SQLite itself lets REPLACE keep the children.
-        if (hasReplaced || (replaced.has(table) && !restores))
-          freed.add(key, taken, mayReplace ? 'withAction' : 'all');
-        if (takesOldKeys && taken.length > 0)
-          freed.add(
-            key,
-            uncopiedKeys(connection, key, copiesOf(connection, key, null), taken),
-            'all',
-          );
+        const lacksRows = () => rows() < rowsBefore + inserted.length - deleted.length;
+        if (counts && !hasFailed && lacksRows()) replaced.add(table);
+        if (replaced.has(table) && !hasFailed) {
+          // Under a foreign key without an action, SQLite itself lets REPLACE keep the children.
+          const concerns = mayReplace ? 'withAction' : 'all';
+          freed.add(key, replacedRows(displaced, inserted), concerns, shape);
+          freed.add(key, taken, concerns, null);
+        }
+        const copied = unkeyed.length === 0 ? transfer : undefined;
+        freed.noteReturn(key, inserted, id => copied?.others.has(id) === false);
+        freed.noteReturn(key, rekeyed, () => false);
       };
     });
   }
 
   #define<T>(connection: Connection, sql: string, run: () => T): T {
-    const writes = this.#writesOf(connection, sql);
-    const table = writes.defined;
+    const { freed, copies } = this.#found;
+    const { defined: table, selection } = this.#writesOf(connection, sql);
     const verb = verbOf(sql);
-    if (table === null) return run();
+    if (table === null || (verb === 'CREATE' && hasTable(connection, table))) return run();
+    const newName = newNameIn(sql) ?? table;
+    const isFilled = verb === 'CREATE' && /\bAS\s+(SELECT|WITH|VALUES)\b/i.test(keywordsIn(sql));
+    freed.settle(connection, table);
+    freed.listStandIns(connection, (key, standIns) => {
+      const standIn = standIns.find(one => one.table === table);
+      if (key.parent === table) return verb !== 'CREATE' || isFilled;
+      if (key.parent !== newName) return standIn !== undefined;
+      return !isSameList(standIn?.columns ?? [], keyWithin(connection, table, key).columns);
+    });
     if (verb === 'DROP') return this.#drop(connection, table, run);
-    if (verb === 'ALTER') return this.#alter(connection, table, sql, run);
-    const isNew = !hasTable(connection, table);
+    if (verb === 'ALTER' && newName !== table) return this.#rename(connection, table, newName, run);
+    const follow = freed.followRename(connection, one => one);
     const result = run();
-    if (isNew && writes.selected.size > 0) this.#noteFill(table, writes);
+    if (verb === 'ALTER') follow();
+    else {
+      this.#followKeys(connection, table);
+      copies.forget(table);
+      const columns = storedColumnsOf(connection, table);
+      copies.add(copies.transfersOf(connection, selection && { ...selection, columns }));
+      if (isFilled) this.#takeOver(connection, table);
+    }
+    copies.checkColumns(connection, table);
     return result;
   }
 
   #drop<T>(connection: Connection, table: string, run: () => T): T {
-    const { freed, awaited, fills } = this.#found;
-    const keys = hasChildren(connection, table) ? this.#parentOf(connection, table).keys : [];
-    const oldOrphans = keys.length > 0 ? missingKeysOf(connection, table) : new Set<string>();
-    const losses = keys.map(key => {
-      const found = copiesOf(connection, key, fills);
-      const copies = found.map(copy => ({
-        table: copy.table,
-        lacks: { key, keys: uncopiedKeys(connection, key, [copy]) },
-      }));
-      const lost =
-        copies.length === 1 ? copies[0]!.lacks.keys : uncopiedKeys(connection, key, found);
-      return { key, copies, lost, digests: digestsOf(connection, key, lost) };
-    });
-    const result = run();
-    for (const { key, lost, digests } of losses) freed.add(key, lost, 'all', digests);
-    freed.childrenChanged();
-    fills.delete(table);
-    const copies = losses.flatMap(one => one.copies);
-    if (keys.length > 0 && !awaited.has(table)) awaited.set(table, { oldOrphans, copies });
-    return result;
+    const before = this.#found;
+    // The rows must be read before the statement, which may fail.
+    this.#found = copyOf(before);
+    try {
+      const { freed, awaited, copies } = this.#found;
+      if (hasChildren(connection, table)) {
+        if (!awaited.has(table)) awaited.set(table, missingKeysOf(connection, table));
+        for (const key of parentKeysOf(connection, table))
+          this.#freeTable(connection, key, table, () => standInsOf(connection, copies, key));
+      }
+      freed.childrenChanged();
+      copies.forget(table);
+      return run();
+    } catch (error) {
+      this.#found = before;
+      throw error;
+    }
   }
 
-  #alter<T>(connection: Connection, table: string, sql: string, run: () => T): T {
-    const { freed, awaited, replaced, fills } = this.#found;
-    if (!/\bRENAME\b/i.test(keywordsIn(sql))) return run();
-    const newName = newNameIn(sql) ?? table;
-    const isParent = newName !== table && hasChildren(connection, table);
-    const oldOrphans = isParent ? missingKeysOf(connection, table) : null;
+  #rename<T>(connection: Connection, table: string, newName: string, run: () => T): T {
+    const { freed, awaited, replaced, copies } = this.#found;
+    const keys = hasChildren(connection, table) ? parentKeysOf(connection, table) : [];
+    const oldOrphans = keys.length > 0 ? missingKeysOf(connection, table) : null;
     const follow = freed.followRename(connection, one => (one === table ? newName : one));
     const result = run();
     follow();
-    if (newName === table) return result;
-    if (replaced.delete(table)) replaced.add(newName);
-    this.#takeOver(connection, newName, table);
-    if (fills.has(table)) fills.set(newName, fills.get(table)!);
-    fills.delete(table);
+    this.#followKeys(connection, newName);
+    copies.rename(table, newName);
+    copies.checkColumns(connection, newName);
     // With legacy_alter_table, the children keep the old name.
-    if (oldOrphans !== null && !awaited.has(table) && hasChildren(connection, table))
-      awaited.set(table, { oldOrphans, copies: [{ table: newName }] });
+    if (oldOrphans !== null && hasChildren(connection, table)) {
+      if (!awaited.has(table)) awaited.set(table, oldOrphans);
+      copies.add(keys.map(key => wholeCopy(newName, key)));
+      for (const key of keys)
+        this.#freeTable(connection, key, newName, () => [wholeCopy(newName, key)]);
+    } else if (replaced.delete(table)) replaced.add(newName);
+    freed.dropStandIns(newName);
+    this.#takeOver(connection, newName);
     this.#checkReturn(connection, newName);
     return result;
   }
 
-  /** A table that gets the name of a dropped parent gets its children too, whichever other table has the copies. */
-  #takeOver(connection: Connection, parent: string, oldName: string): void {
-    const { freed, awaited, fills } = this.#found;
-    const copies = awaited.get(parent)?.copies;
-    if (copies === undefined) return;
-    const own = copies.filter(({ table }) => table === oldName);
-    for (const { lacks } of own) if (lacks) freed.add(lacks.key, lacks.keys, 'all');
-    if (own.length > 0 || copies.some(({ table }) => fills.get(oldName)?.has(table))) return;
-    for (const key of parentKeysOf(connection, parent))
-      freed.add(key, uncopiedKeys(connection, key, copiesOf(connection, key, null)), 'all');
+  /** Frees all keys of a parent, whose rows are in `table`. */
+  #freeTable(
+    connection: Connection,
+    key: ParentKey,
+    table: string,
+    findStandIns: () => Copy[],
+  ): void {
+    const { freed } = this.#found;
+    const layout = layoutOf(connection, table, key.columns);
+    const isLarge = `SELECT 1 AS n FROM ${quoted(table)} LIMIT 1 OFFSET ${STAND_IN_ROWS_MIN - 1}`;
+    const copies = count(connection, isLarge) > 0 ? findStandIns() : [];
+    if (copies.length > 0) freed.addStandIns(key, { copies, layout });
+    else freed.addTable(connection, key, wholeCopy(table, key), layout);
+  }
+
+  /** A table that gets the name of a dropped parent gets its children too. */
+  #takeOver(connection: Connection, parent: string): void {
+    const { freed, replaced, copies } = this.#found;
+    const successors = copies.promote(parent);
+    for (const key of parentKeysOf(connection, parent)) {
+      const copy = successors.find(one => isSameKey(one.key, key));
+      const isCopied = (id: string) => copy?.others.has(id) === false;
+      const rows = replaced.has(parent) ? readRows(connection, parent, key.columns, [], '') : [];
+      const others = rows.filter(row => !isCopied(idOf(row.key)));
+      freed.add(key, others, 'all', null);
+      freed.noteReturn(key, null, isCopied);
+    }
+    freed.settle(connection, parent);
+  }
+
+  /** The new table of a parent may have other names for its key. */
+  #followKeys(connection: Connection, parent: string): void {
+    const map = (key: ParentKey) =>
+      key.parent === parent ? keyWithin(connection, parent, key) : key;
+    this.#found.freed.mapKeys(map);
+    this.#found.copies.mapKeys(map);
   }
 
   #checkReturn(connection: Connection, parent: string): void {
-    const { awaited } = this.#found;
-    const old = awaited.get(parent)?.oldOrphans;
-    if (old !== undefined && missingKeysOf(connection, parent).isSubsetOf(old))
-      awaited.delete(parent);
-  }
-
-  #noteFill(table: string, { selected }: Writes): void {
-    const { fills } = this.#found;
-    fills.set(table, fills.get(table)?.intersection(selected) ?? selected);
+    const { freed, awaited } = this.#found;
+    const old = awaited.get(parent);
+    if (old === undefined || !missingKeysOf(connection, parent).isSubsetOf(old)) return;
+    awaited.delete(parent);
+    freed.dropStandIns(parent);
   }
 
   #followSavepoint(verb: string, name: string): void {
@@ -289,27 +325,7 @@ export class DeletedParents {
   #writesOf(connection: Connection, sql: string): Writes {
     const known = this.#writes.get(sql);
     if (known !== undefined) return known;
-    const { constants } = sqlite();
-    const actions = connection.actionsOf(sql) ?? [];
-    const tablesOf = (action: string, place: 1 | 2 = 1) => {
-      const own = actions.filter(([code]) => code === constants[`SQLITE_${action}`]);
-      return [...new Set(own.map(one => folded(one[place]!)))];
-    };
-    const [defined = null] = [
-      ...tablesOf('ALTER_TABLE', 2),
-      ...tablesOf('DROP_TABLE'),
-      ...tablesOf('CREATE_TABLE'),
-    ];
-    const triggers = [...new Set(actions.flatMap(action => action[4] ?? []))];
-    const bodies = triggers.map(name => String(connection.own(TRIGGER).get(name)?.['sql']));
-    const writes: Writes = {
-      inserted: tablesOf('INSERT'),
-      updated: tablesOf('UPDATE'),
-      deleted: tablesOf('DELETE'),
-      defined,
-      selected: selectedNames(sql),
-      mayReplace: [sql, ...bodies].some(hasReplace),
-    };
+    const writes = writesOf(connection, sql);
     this.#writes.set(sql, writes);
     return writes;
   }
@@ -319,7 +335,7 @@ export class DeletedParents {
     if (known !== undefined) return known;
     const keys = parentKeysOf(connection, table).map(key => ({
       ...key,
-      needsDigest: foreignKeysTo(connection, key).some(([{ onDelete }]) => !onDelete),
+      shape: { columns: valueColumnsOf(connection, table, key.columns), identifiers: [] },
     }));
     const texts = connection.own(DEFINITIONS).all(table);
     const parent = { keys, mayReplace: texts.some(({ sql }) => hasReplace(String(sql))) };
@@ -328,21 +344,17 @@ export class DeletedParents {
   }
 }
 
-function copyOf({ freed, awaited, replaced, fills }: Findings): Findings {
+function copyOf({ freed, awaited, replaced, copies }: Findings): Findings {
   return {
     freed: freed.copy(),
     awaited: new Map(awaited),
     replaced: new Set(replaced),
-    fills: new Map(fills),
+    copies: copies.copy(),
   };
 }
 
-function hasReplace(sql: string): boolean {
-  return /REPLACE/i.test(sql) && REPLACES.test(keywordsIn(sql));
-}
-
-function isFromCopy({ selected }: Writes, awaited: Awaited | undefined): boolean {
-  return awaited?.copies.some(copy => selected.has(copy.table)) ?? false;
+function transferTo(key: ParentKey, transfers: readonly Transfer[]): Transfer | undefined {
+  return transfers.find(one => isFilledBy(wholeCopy(key.parent, key), one));
 }
 
 function hasChildren(connection: Connection, parent: string): boolean {
@@ -351,28 +363,31 @@ function hasChildren(connection: Connection, parent: string): boolean {
   );
 }
 
-/** Selects `value` from the parent's rows with these keys. */
-function select(
-  connection: Connection,
-  key: ParentKey,
-  value: string,
-  keys: readonly string[],
-): string[] {
-  if (keys.length === 0) return [];
-  const sql = `SELECT ${value} AS n FROM ${quoted(key.parent)} p WHERE ${isAmongKeys('p', key.columns, key)}`;
-  return valuesOf(connection, sql, listOf(keys));
+/** The copies that have all of the parent's rows with children. */
+function standInsOf(connection: Connection, copies: TableCopies, key: ParentKey): Copy[] {
+  const isComplete = (copy: Copy) => !isReferenced(connection, key, uncopiedKeys(connection, copy));
+  const followed = copies.of(key).filter(isComplete);
+  if (followed.length > 0) return followed;
+  copies.addByValues(connection, key);
+  return copies.of(key).filter(isComplete);
 }
 
-function absentKeys(connection: Connection, key: ParentKey, keys: readonly string[]): string[] {
-  const present = new Set(select(connection, key, keyTextOf('p', key.columns), keys));
-  return keys.filter(one => !present.has(one));
+function isReferenced(connection: Connection, key: ParentKey, keys: readonly string[]): boolean {
+  const isUsed = (one: Columns) => referencedKeys(connection, key, one, listOf(keys)).length > 0;
+  return keys.length > 0 && foreignKeysTo(connection, key).some(isUsed);
 }
 
-function digestsOf(
-  connection: Connection,
-  key: ParentKey & WatchedKey,
-  keys: readonly string[],
-): string[] {
-  const row = rowTextOf('p', columnsOf(connection, key.parent));
-  return key.needsDigest ? select(connection, key, row, keys).map(digestOf) : [];
+function absentRows(connection: Connection, key: ParentKey, rows: readonly Row[]): Row[] {
+  if (rows.length === 0) return [];
+  const where = `WHERE ${isAmongKeys('p', key.columns, key)}`;
+  const list = listOf(rows.map(row => row.key));
+  const present = readRows(connection, key.parent, key.columns, [], where, list);
+  const keys = new Set(present.map(row => row.key));
+  return rows.filter(row => !keys.has(row.key));
+}
+
+/** Leaves out a key that the statement has inserted twice, because the displaced row may then be a new one. */
+function replacedRows(displaced: readonly Row[], inserted: readonly Row[]): Row[] {
+  const byKey = Map.groupBy(inserted, row => row.key);
+  return displaced.filter(row => byKey.get(row.key)?.length === 1);
 }

@@ -5,6 +5,9 @@ import { quoted } from '../sql/tokens.ts';
 import { type Columns, firstValue, keysTo } from './key-actions.ts';
 
 const COLUMNS = 'SELECT name, pk FROM pragma_table_xinfo(?) ORDER BY cid';
+const STORED_COLUMNS = 'SELECT name FROM pragma_table_info(?) ORDER BY cid';
+const NAMED_COLUMNS = `SELECT k."to" AS n FROM sqlite_schema t, pragma_foreign_key_list(t.name) k
+  WHERE t.type = 'table' AND k."table" = ? COLLATE NOCASE AND k."to" NOT NULL`;
 const COLLATION = `SELECT x.coll AS n FROM pragma_index_list(?1) l, pragma_index_xinfo(l.name) x
   WHERE l."unique" AND x.key AND x.name = ?2 COLLATE NOCASE ORDER BY l.origin = 'c'`;
 
@@ -28,6 +31,14 @@ export function parentKeysOf(connection: Connection, parent: string): ParentKey[
     .map(columns => ({ parent, columns, collations: columns.map(collationOf) }));
 }
 
+/** The key of a dropped parent in the table that takes its place. A foreign key without columns refers to the new primary key. */
+export function keyWithin(connection: Connection, table: string, key: ParentKey): ParentKey {
+  const named = valuesOf(connection, NAMED_COLUMNS, key.parent).map(folded);
+  const columns = primaryKeyOf(connection, table);
+  const isNamed = key.columns.every(one => named.includes(one));
+  return isNamed || columns.length !== key.columns.length ? key : { ...key, columns };
+}
+
 export function parentColumnsOf(foreignKey: Columns): string[] {
   return foreignKey.map(({ parentColumn }) => folded(parentColumn));
 }
@@ -43,6 +54,12 @@ export function foreignKeysTo(connection: Connection, { parent, columns }: Paren
 
 export function columnsOf(connection: Connection, table: string): string[] {
   return (connection.own(COLUMNS).all(table) as { name: string }[]).map(({ name }) => folded(name));
+}
+
+/** Leaves out the generated columns. */
+export function storedColumnsOf(connection: Connection, table: string): string[] {
+  const all = connection.own(STORED_COLUMNS).all(table) as { name: string }[];
+  return all.map(({ name }) => folded(name));
 }
 
 /** In the order of a foreign key's columns, as keysTo() gives them. */
@@ -64,8 +81,17 @@ export function keyTextOf(alias: string, columns: readonly string[]): string {
   return `json_array(${values})`;
 }
 
-export function rowTextOf(alias: string, columns: readonly string[]): string {
-  return `concat_ws(',', ${columns.map(column => `quote(${alias}.${quoted(column)})`)})`;
+/** The same for a number and its text, because a rebuild may change the type. */
+export function idOf(key: string): string {
+  return key.includes('"') ? key.replace(/(?<=[[,])"(-?\d+)"(?=[,\]])/g, '$1') : key;
+}
+
+export function isSameKey(one: ParentKey, other: ParentKey): boolean {
+  return one.parent === other.parent && isSameList(one.columns, other.columns);
+}
+
+export function isSameList(one: readonly string[], other: readonly string[]): boolean {
+  return one.length === other.length && one.every((name, i) => name === other[i]);
 }
 
 /**

@@ -3,8 +3,9 @@
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from 'vitest';
 import { runMigrations } from '../../../../src/library/app/index.ts';
-import type { KontikiNode } from '../../../../src/library/entry/index.ts';
+import { devCluster, type KontikiNode } from '../../../../src/library/entry/index.ts';
 import { libsqlClient, sqliteMachine } from '../../../../src/library/sqlite/index.ts';
+import { testCluster } from '../../../../src/verify/testing/index.ts';
 import { Dice } from '../../../support/dice.ts';
 import { seedRange } from '../../../support/proof.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
@@ -48,7 +49,7 @@ async function open(schema = schemaWith('CASCADE')) {
 
 const TAKEOVERS: readonly (readonly string[])[] = [
   [DELETE, ADMIN],
-  [DELETE, "INSERT INTO users VALUES (2, 'Bo')"],
+  [DELETE, "INSERT INTO users VALUES (2, 'Bob')"],
   [DELETE, 'UPDATE users SET id = 2', 'UPDATE keys SET user = 2'],
   ["REPLACE INTO users VALUES (2, 'admin')"],
   ["INSERT OR REPLACE INTO users VALUES (7, 'Bo'), (2, 'admin')"],
@@ -87,6 +88,7 @@ const CORRECT: readonly (readonly string[])[] = [
   [...swap("SELECT id, name || '!' FROM users"), "UPDATE users SET name = rtrim(name, '!')"],
   [...swap('SELECT * FROM users', '(id TEXT PRIMARY KEY, name)'), ADMIN],
   swap("VALUES (1, 'Ada'), (2, 'Bo')"),
+  ["REPLACE INTO users VALUES (2, 'Bo')"],
   [COPY, ...swap('SELECT * FROM copy')],
   [COPY, 'DROP TABLE users', ...swap('SELECT * FROM copy').toSpliced(2, 1)],
   [COPY, ...RECREATE, 'INSERT INTO users SELECT * FROM copy', 'DROP TABLE copy', ADMIN],
@@ -138,13 +140,13 @@ describe('a migration that gives the key of a deleted parent to another row', ()
   ])('is refused with the key %s', async (columns, key, parent, child) => {
     const names = columns.includes(',') ? columns : 'k';
     const { migrate } =
-      await open(`CREATE TABLE users (${columns}, PRIMARY KEY (${key})) WITHOUT ROWID;
+      await open(`CREATE TABLE users (${columns}, name, PRIMARY KEY (${key})) WITHOUT ROWID;
       CREATE TABLE keys (${names}, FOREIGN KEY (${key}) REFERENCES users ON DELETE CASCADE);
-      INSERT INTO users VALUES (${parent}); INSERT INTO keys VALUES (${child})`);
+      INSERT INTO users VALUES (${parent}, 'Bo'); INSERT INTO keys VALUES (${child})`);
     await expect(
-      migrate(`DELETE FROM users; INSERT INTO users VALUES (${parent})`),
+      migrate(`DELETE FROM users; INSERT INTO users VALUES (${parent}, 'admin')`),
     ).rejects.toThrow(TAKEN);
-    await migrate(...swap('SELECT * FROM users', `(${columns}, PRIMARY KEY (${key}))`));
+    await migrate(...swap('SELECT * FROM users', `(${columns}, name, PRIMARY KEY (${key}))`));
   });
 });
 
@@ -269,6 +271,29 @@ describe('a migration of sqliteMachine()', () => {
     expect(owners).toEqual(INTACT);
     await expect.poll(() => cluster.log.join().includes(TAKEN)).toBe(count === 1);
   });
+
+  test('is not checked in a new cluster, whose history an earlier release may have run', async () => {
+    const machine = () => machineWith([OFF, DELETE, ADMIN].join('; '), OFF);
+    await using cluster = await testCluster(3, { machine });
+    await cluster.propose({ type: 'none' });
+    expect(await cluster.read(({ schemaVersion }) => schemaVersion)).toBe(3);
+  });
+
+  test('that fails only in the new cluster is named in the log and by each call', async () => {
+    const log: string[] = [];
+    const write = (text: string) => void log.push(text);
+    // The trial before the start runs at time 0.
+    const script = 'CREATE TABLE t (n CHECK (n = 0)); INSERT INTO t VALUES (unixepoch())';
+    await using cluster = await devCluster(1, {
+      machine: () => machineWith(script),
+      logger: { warn: write, error: write },
+    });
+    const failure = 'migration 2 fails: CHECK';
+    await expect.poll(() => log.join()).toContain(failure);
+    await expect(cluster.node(1).propose({ type: 'none' }, { timeoutMs: 50 })).rejects.toThrow(
+      failure,
+    );
+  });
 });
 
 /** One change of users and keys. Each user's name is new, and each key has the name of its user. */
@@ -283,11 +308,13 @@ function changeOf(r: Dice, names: IteratorObject<string>): string[] {
     [`INSERT INTO users (name) VALUES (${name})`],
     [`INSERT OR IGNORE INTO users VALUES (${id}, ${name})`],
     [`REPLACE INTO users VALUES (${id}, ${name})`],
-    [`REPLACE INTO users SELECT ${id}, name FROM users WHERE id = ${other}`],
+    // A row that replaces itself keeps its children, which a plain SQLite deletes.
+    [`REPLACE INTO users SELECT ${id}, name FROM users WHERE id = ${other} AND id <> ${id}`],
     [`INSERT INTO keys SELECT name, id FROM users WHERE id = ${id}`],
     ['SAVEPOINT s', remove, 'ROLLBACK TO s', 'RELEASE s'],
     swap('SELECT * FROM users'),
     swap(`SELECT * FROM users WHERE id <> ${id}`),
+    swap('SELECT id + 0, name FROM users'),
     [COPY, ...RECREATE, 'INSERT INTO users SELECT * FROM copy', 'DROP TABLE copy'],
   ]);
 }

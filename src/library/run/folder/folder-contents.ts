@@ -12,6 +12,7 @@ import {
 import { accessIn, listAt, removeAt, statAt, targetAt, unlock, walk } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
 import type { Tree } from '../copy/tree.ts';
+import { chunksWithData } from './data-chunks.ts';
 
 const SYNCERS = 4;
 
@@ -46,6 +47,7 @@ export function* hashOf(
   onProgress: (bytes: number) => void,
 ): Steps<string> {
   const [hash, buffer] = [createHash('sha256'), Buffer.allocUnsafe(1024 * 1024)];
+  const zeros = Buffer.alloc(buffer.length);
   let done = 0;
   for (const [path, stat] of walk(root, isIgnored)) {
     if (stat.isSymbolicLink()) hash.update(`${path}\0link\0${targetAt(root, path)}\0`);
@@ -55,9 +57,15 @@ export function* hashOf(
     if (stat.size === 0n) continue;
     const file = fs.openSync(locate(root, path), 'r');
     try {
-      for (let length = fs.readSync(file, buffer); length > 0; length = fs.readSync(file, buffer)) {
-        hash.update(buffer.subarray(0, length));
-        done += length;
+      let hashedTo = 0;
+      for (const [at, bytes] of chunksWithData(file, Number(stat.size), buffer)) {
+        // A copy of the file may have zeros in place of its holes.
+        if (!bytes.equals(zeros.subarray(0, bytes.length))) {
+          if (at > hashedTo) hash.update(`\0${at}\0`);
+          hash.update(bytes);
+          hashedTo = at + bytes.length;
+        }
+        done += bytes.length;
         onProgress(done);
         yield;
       }

@@ -12,6 +12,7 @@ import { targetAt, unlessGone, walk } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
 import type { Tree } from '../copy/tree.ts';
 import type { StoredPages } from '../launcher/site.ts';
+import { chunksWithData } from './data-chunks.ts';
 import type { Layout } from './layout.ts';
 
 const READ_BYTES = 256 * 1024;
@@ -77,7 +78,6 @@ export function* findInCluster(
   return null;
 }
 
-/** It ends at `size`, because the application may keep appending. */
 function* chunksOnDisk(
   root: string,
   path: Path,
@@ -90,8 +90,7 @@ function* chunksOnDisk(
   );
   if (file === null) return;
   try {
-    for (let at = 0; at < size; at += buffer.length)
-      yield buffer.subarray(0, fs.readSync(file, buffer, 0, buffer.length, at));
+    for (const [, bytes] of chunksWithData(file, size, buffer)) yield bytes;
   } finally {
     fs.closeSync(file);
   }

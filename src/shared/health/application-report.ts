@@ -135,7 +135,7 @@ export function applicationProblems(
   const slowing = traffic.paths
     .filter(({ batches }) => batches >= SLOWING_BATCHES_MIN && 2 * batches > traffic.batches)
     .map(({ path, batches }) => {
-      const detail = `It was in ${batches} of the last minute's ${Math.max(batches, traffic.batches)} batches. The flag --ignore ${shellWord(path)} leaves it out.`;
+      const detail = `It was in ${batches} of the last minute's ${Math.max(batches, traffic.batches)} batches. If the file may be lost, the flag --ignore ${shellWord(path)} leaves it out.`;
       return makeProblem(context, 'FILE_SLOWS_ANSWERS', { subject: path, detail });
     });
   if (onlyOn === false) return slowing;

@@ -33,10 +33,14 @@ export const INITDB =
   VERSIONS.map(version => join(DEBIAN, version, 'bin/initdb')).findLast(existsSync) ??
   findProgram('initdb');
 export const PGBOUNCER = findProgram('pgbouncer') ?? ['/usr/sbin/pgbouncer'].find(existsSync);
-const NOBODY = 65_534;
+export const NOBODY = 65_534;
 /** Both programs refuse to run as root. */
 const USER = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : null;
 const run = promisify(execFile);
+
+export async function installDriver(folder: string): Promise<void> {
+  await run('npm', ['install', '--prefix', folder, '--prefer-offline', '--no-audit', 'pg@8.23.1']);
+}
 
 export class PostgresServer {
   readonly dir = temporaryDirectory();
@@ -48,14 +52,7 @@ export class PostgresServer {
     chmodSync(this.dir, 0o755);
     mkdirSync(this.host, 0o700);
     if (USER !== null) chownSync(this.host, NOBODY, NOBODY);
-    await run('npm', [
-      'install',
-      '--prefix',
-      this.dir,
-      '--prefer-offline',
-      '--no-audit',
-      'pg@8.23.1',
-    ]);
+    await installDriver(this.dir);
     const init = '-D data -U kontiki -A trust -E UTF8 --no-locale --no-sync'.split(' ');
     await run(INITDB!, init, { ...USER, cwd: this.host });
     const args = ['-D', 'data', '-F', '-p', '5432', '-k', this.host, '-c', 'listen_addresses='];

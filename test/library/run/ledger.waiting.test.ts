@@ -17,6 +17,7 @@ import {
 import { Dice } from '../../support/dice.ts';
 import { IS_PROOF } from '../../support/proof.ts';
 import { Launchers, type Member, type Start, until } from './launchers.ts';
+import { PROCESS_FAULTS, restart } from './process-faults.ts';
 
 type Input = CounterInput & { readonly name: string };
 type Fault = (
@@ -33,15 +34,8 @@ const CALL_MS = 3000;
 const THINK_MS = IS_PROOF ? 15 : 40;
 const GOOD: Start = { flags: ['--release', 'good'] };
 
-const restart = async (member: Member, signal: NodeJS.Signals, start?: Start) => {
-  await member.stop(signal);
-  member.start(start);
-};
-
 const FAULTS: Record<string, Fault> = {
-  'a killed launcher': active => restart(active, 'SIGKILL'),
-  'a killed application': async active => process.kill(-active.group, 'SIGKILL'),
-  'a stopped launcher': active => restart(active, 'SIGTERM'),
+  ...PROCESS_FAULTS,
   async 'a frozen launcher'(active, cluster) {
     active.process.kill('SIGSTOP');
     await cluster.active(cluster.others(active)).finally(() => active.process.kill('SIGCONT'));
@@ -64,10 +58,6 @@ const FAULTS: Record<string, Fault> = {
     await cluster.active(cluster.others(active));
     await pause(500);
     cluster.isolate(null);
-  },
-  async 'the death of all'(_, cluster) {
-    await cluster.stopAll('SIGKILL');
-    for (const member of cluster.members) member.start();
   },
   async 'a release that drops a table and crashes'(active, cluster) {
     const [standby] = cluster.others(active);

@@ -1,0 +1,41 @@
+// Git, with a file and a commit for each write. `git gc` runs beside the commits.
+
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+const COMMITS_PER_GC = 10;
+
+const options = { cwd: process.env.DATA, maxBuffer: 2 ** 30 };
+const git = async (...args) => (await promisify(execFile)('git', args, options)).stdout;
+let [commits, lastCommit, lastGc] = [0, Promise.resolve(), Promise.resolve()];
+
+await git('init');
+await git('config', 'user.name', 'Ledger');
+await git('config', 'user.email', 'ledger@example.com');
+
+async function commit(key, value) {
+  await writeFile(join(process.env.DATA, key), value);
+  await git('add', key);
+  await git('commit', '--message', key);
+  if (++commits % COMMITS_PER_GC === 0) lastGc = lastGc.then(() => git('gc')).catch(console.error);
+}
+
+export function put(key, value) {
+  const committed = lastCommit.then(() => commit(key, value));
+  lastCommit = committed.catch(() => {});
+  return committed;
+}
+
+/** It reads the last commit, and not the working tree. */
+export async function all() {
+  const lines = (await git('grep', '', 'HEAD')).trimEnd().split('\n');
+  return Object.fromEntries(lines.map(line => line.split(':').slice(1)));
+}
+
+export async function check() {
+  await git('fsck', '--full', '--strict');
+  assert.match(await git('count-objects', '--verbose'), /^packs: [1-9]/m);
+}

@@ -8,26 +8,34 @@ import { promisify } from 'node:util';
 
 const COMMITS_PER_GC = 10;
 
-const options = { cwd: process.env.DATA, maxBuffer: 2 ** 30 };
-const git = async (...args) => (await promisify(execFile)('git', args, options)).stdout;
-let [commits, lastCommit, lastGc] = [0, Promise.resolve(), Promise.resolve()];
+let [commits, lastTurn, lastGc] = [0, Promise.resolve(), Promise.resolve()];
+
+async function git(...args) {
+  const options = { cwd: process.env.DATA, maxBuffer: 2 ** 30 };
+  const { stdout } = await promisify(execFile)('git', args, options).catch(error => {
+    throw new Error(error.message + error.stdout);
+  });
+  return stdout;
+}
+
+function inTurn(work) {
+  const result = lastTurn.then(work);
+  lastTurn = result.catch(() => {});
+  return result;
+}
 
 await git('init');
 await git('config', 'user.name', 'Ledger');
 await git('config', 'user.email', 'ledger@example.com');
 
-async function commit(key, value) {
-  await writeFile(join(process.env.DATA, key), value);
-  await git('add', key);
-  await git('commit', '--message', key);
-  if (++commits % COMMITS_PER_GC === 0) lastGc = lastGc.then(() => git('gc')).catch(console.error);
-}
-
-export function put(key, value) {
-  const committed = lastCommit.then(() => commit(key, value));
-  lastCommit = committed.catch(() => {});
-  return committed;
-}
+export const put = (key, value) =>
+  inTurn(async () => {
+    await writeFile(join(process.env.DATA, key), value);
+    await git('add', key);
+    await git('commit', '--message', key);
+    if (++commits % COMMITS_PER_GC === 0)
+      lastGc = lastGc.then(() => git('gc')).catch(console.error);
+  });
 
 /** It reads the last commit, and not the working tree. */
 export async function all() {
@@ -35,7 +43,10 @@ export async function all() {
   return Object.fromEntries(lines.map(line => line.split(':').slice(1)));
 }
 
-export async function check() {
-  await git('fsck', '--full', '--strict');
-  assert.match(await git('count-objects', '--verbose'), /^packs: [1-9]/m);
-}
+/** Beside a commit or `git gc`, `git fsck` reports objects as missing. */
+export const check = () =>
+  inTurn(async () => {
+    await lastGc;
+    await git('fsck', '--full', '--strict');
+    assert.match(await git('count-objects', '--verbose'), /^packs: [1-9]/m);
+  });

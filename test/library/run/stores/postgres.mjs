@@ -12,6 +12,10 @@ let writes = 0;
 
 await pool.query('CREATE TABLE IF NOT EXISTS ledger (key text PRIMARY KEY, value text NOT NULL)');
 
+export async function health() {
+  await pool.query('SELECT 1');
+}
+
 export async function put(key, value) {
   await pool.query('INSERT INTO ledger VALUES ($1, $2)', [key, value]);
   // Without checkpoints, a successor would need only the WAL.

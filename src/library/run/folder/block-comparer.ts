@@ -82,10 +82,13 @@ export class BlockComparer {
       if (at >= to) break;
       const wanted = Math.min(CHUNK_BYTES, to - at);
       const bytes = this.#buffer.subarray(0, fs.readSync(file, this.#buffer, 0, wanted, at));
-      const hash = hashes === null ? null : hashOf(bytes);
-      const hasLength = bytes.length === Math.min(CHUNK_BYTES, known.size - at);
-      if (!hasLength || hash !== before?.get(at)) this.#putDiffering(pass, at, bytes);
-      hashes?.set(at, hash!);
+      if (isLikeHole(pass, at, bytes)) pass.hasNewHoles ||= at + bytes.length > known.size;
+      else {
+        const hash = hashes === null ? null : hashOf(bytes);
+        const hasLength = bytes.length === Math.min(CHUNK_BYTES, known.size - at);
+        if (!hasLength || hash !== before?.get(at)) this.#putDiffering(pass, at, bytes);
+        hashes?.set(at, hash!);
+      }
       if (bytes.length < wanted) return { size: at + bytes.length, hasNewHoles: pass.hasNewHoles };
     }
     return { size: to, hasNewHoles: pass.hasNewHoles };
@@ -155,6 +158,12 @@ export class BlockComparer {
       yield [number, piece];
     }
   }
+}
+
+/** Whether the chunk has only zeros, and none of its blocks has a row. */
+function isLikeHole({ omitsZeros, known, nextRow }: Pass, at: number, bytes: Buffer): boolean {
+  if (!omitsZeros || !isZero(bytes)) return false;
+  return nextRow(at / known.block + 1) > Math.ceil((at + bytes.length) / known.block);
 }
 
 function isZero(bytes: Buffer): boolean {

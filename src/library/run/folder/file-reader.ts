@@ -16,6 +16,7 @@ import { type Item, stamp } from '../copy/tree.ts';
 import { headerOf } from '../file/file-pages.ts';
 import type { AppendCheck } from '../process/open-files.ts';
 import { inodeOf } from '../system/inode.ts';
+import { IS_LINUX, stopReadAhead } from '../system/linux.ts';
 import { AppendedFiles } from './appended-files.ts';
 import { BlockComparer, type Compared, type ReadSteps, type StagedRows } from './block-comparer.ts';
 import type { NextBatch } from './next-batch.ts';
@@ -26,6 +27,8 @@ import type { Watcher } from './watcher.ts';
 export const BLOCK_BYTES = 16 * 1024;
 /** A smaller file is compared faster than the descriptors of the application are listed. */
 const APPEND_FROM_BYTES = 4 * 1024 * 1024;
+/** The holes of a smaller file cost little. */
+const LARGE_BYTES = 4 * 1024 * 1024;
 
 export interface FileReaderParts {
   readonly root: string;
@@ -99,6 +102,7 @@ export class FileReader {
     try {
       const stat = fs.fstatSync(file, { bigint: true });
       if (inodeOf(stat) !== item.inode || !stat.isFile()) return false;
+      if (IS_LINUX && stat.size >= LARGE_BYTES) stopReadAhead(file);
       const from = isKept ? this.#appendedFrom(item, file, Number(stat.size)) : 0;
       const isClosed = !isKept && open.closeBeforeReading(item, file, stat, isNew);
       isKept ||= !isClosed && this.#keepIfAppended(item, file, stat);

@@ -18,6 +18,7 @@ const FUNCTIONS = {
   fcntl: { arguments: ['i32', 'i32', 'u64'], return: 'i32' },
   setfsuid: { arguments: ['u32'], return: 'i32' },
   lseek: { arguments: ['i32', 'i64', 'i32'], return: 'i64' },
+  posix_fadvise: { arguments: ['i32', 'i64', 'i64', 'i32'], return: 'i32' },
   mmap: { arguments: ['u64', 'u64', 'i32', 'i32', 'i32', 'i64'], return: 'i64' },
   munmap: { arguments: ['u64', 'u64'], return: 'i32' },
 } as const;
@@ -28,6 +29,7 @@ const LOCK = { read: 0n, write: 1n, none: 2n };
 /** A process ignores it by default, unlike the SIGIO that a lease would send. */
 const SIGURG = 23n;
 const SEEK_DATA = 3;
+const POSIX_FADV_RANDOM = 1;
 const MAP = { readAndWrite: 3, shared: 1 };
 /** The layout of `struct flock`. */
 const FLOCK = { bytes: 32, start: 8, length: 16 };
@@ -136,6 +138,11 @@ export function nextData(file: number, at: number): number {
   const found = Number(system().libc.lseek(file, BigInt(at), SEEK_DATA));
   if (found >= 0) return found;
   return lastCode() === 'ENXIO' ? Number.POSITIVE_INFINITY : at;
+}
+
+/** A preallocated range is a hole only while the system caches none of it. With read-ahead, one read would lead through all of it. */
+export function stopReadAhead(file: number): void {
+  system().libc.posix_fadvise(file, 0n, 0n, POSIX_FADV_RANDOM);
 }
 
 /** A shared map of a file's first bytes. */

@@ -1,7 +1,7 @@
 // Rules 20 and 28: two launchers' folders take turns on one real node, against a model of the folder. Starts fail, launchers
 // restart, and the standby's copy falls behind or is disturbed.
 
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -180,6 +180,19 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
       for (const name of ['zeros', 'sparse'])
         expect(fs.statSync(join(root, name)).blocks * 512).toBeLessThan(2 ** 20);
     }
+  });
+
+  test('rule 26: a preallocated file is not read beyond its data', async ({ skip }) => {
+    const { folders, start } = await world();
+    const path = join(folders[0].path, 'block');
+    const gate = await (await start(folders[0])).serve();
+    fs.writeFileSync(path, 'header');
+    if (spawnSync('fallocate', ['--length', '64MiB', path]).status !== 0) skip();
+    const bytesRead = () =>
+      Number(/rchar: (\d+)/.exec(fs.readFileSync('/proc/self/io', 'latin1'))![1]);
+    const before = bytesRead();
+    await gate.pass();
+    expect(bytesRead() - before).toBeLessThan(16 * 2 ** 20);
   });
 
   test.each([0, 1, 2])(

@@ -7,7 +7,7 @@ import { LOADS, rateOf, request, withDir } from './requests.ts';
 const CLIENTS = 64;
 const OPEN_FILES = 200;
 const STATIC_FILES = 2000;
-const LARGE_MIB = 64;
+const LARGE_MIB = [8, 256];
 const ZEROS_MIB = 512;
 
 /** @param cli The other build's command. */
@@ -36,12 +36,14 @@ export async function compareBuilds(cli: string, rounds: number, turnMs: number)
   const staticFile = { [`one of ${STATIC_FILES} static files`]: '/files/static' };
   await compare(`/files/publish/${STATIC_FILES}`, loads(staticFile, ''));
   await compare('/page', port => besideStatic(port, loads(LOADS, ' beside static files')));
-  const patch = `/files/patch/${LARGE_MIB}`;
-  await compare(patch, async port => ({
-    [`a change in a file of ${LARGE_MIB} MiB, ms a MiB`]: less(
-      1000 / LARGE_MIB / (await rateOf(() => request(port, patch), 1, turnMs)),
-    ),
-  }));
+  for (const size of LARGE_MIB) {
+    const patch = `/files/patch/${size}`;
+    await compare(patch, async port => ({
+      [`a change in an open file of ${size} MiB, ms a MiB`]: less(
+        1000 / size / (await rateOf(() => request(port, patch), 1, turnMs)),
+      ),
+    }));
+  }
   // A build that replicates zeros would need minutes.
   for (const route of ['allocate', 'zeros']) await measureZeros(ports[0], route, rounds);
 }

@@ -8,7 +8,7 @@ const MIB = 2 ** 20;
 export function fileRoutes(folder) {
   const open = [];
   let pages = 0;
-  let large;
+  const large = new Map();
   return {
     /** Keeps so many files open for writing. */
     open(count) {
@@ -24,11 +24,11 @@ export function fileRoutes(folder) {
     static: () => fs.readFileSync(`${folder}/${Math.floor(Math.random() * pages)}.html`),
     /** Changes a few bytes in a file of so many MiB, which stays open. */
     patch(size) {
-      if (large === undefined) {
-        large = fs.openSync(`${folder}/large`, 'w');
-        fs.writeSync(large, randomBytes(size * MIB));
-      }
-      fs.writeSync(large, randomBytes(8), 0, 8, Math.floor(Math.random() * (size * MIB - 8)));
+      const file = large.getOrInsertComputed(size, () => {
+        fs.writeFileSync(`${folder}/large-${size}`, randomBytes(size * MIB));
+        return fs.openSync(`${folder}/large-${size}`, 'r+');
+      });
+      fs.writeSync(file, randomBytes(8), 0, 8, Math.floor(Math.random() * (size * MIB - 8)));
     },
     /** Makes a file of so many MiB without writing them. */
     allocate(size) {

@@ -134,16 +134,21 @@ export class FileReader {
     item: Item,
     file: number,
     appendedFrom: number,
-    isClosed: boolean,
+    wasClosed: boolean,
   ): ReadSteps {
     const { batch, open } = this.#parts;
     // A writer may have ended between the first stat and the lease.
-    const seen = fs.fstatSync(file, { bigint: true });
-    const wal = this.#wals.rangeOf(path, item, file, Number(seen.size));
+    let stat = fs.fstatSync(file, { bigint: true });
+    const wal = this.#wals.rangeOf(path, item, file, Number(stat.size));
     // Neither SQLite nor a descriptor that can only append maps its file, so each of their writes makes an event.
     const hasEvents = (): boolean => wal !== null || this.#appended.has(item);
-    const [stat, isProtected] =
-      isClosed || hasEvents() ? [seen, false] : yield* open.protect(file, seen);
+    let isClosed = wasClosed;
+    if (!isClosed && !hasEvents() && (yield* open.settle(stat))) {
+      // The pages of a closed file need not be written back.
+      isClosed = open.closeBeforeReading(item, file, stat, false);
+      stat = fs.fstatSync(file, { bigint: true });
+    }
+    const isProtected = !isClosed && !hasEvents() && (yield* open.protect(file, stat));
     const known = item.entry as FileEntry;
     const block = known.size > 0 ? known.block : blockFor(file);
     const from = wal?.from ?? appendedFrom;

@@ -28,7 +28,7 @@ const MIB = 1024 * 1024;
 /** A deploy waits for it. */
 const LAST_AUDIT_MS = 300;
 const RECENT_MS = 600_000;
-/** With more open files, the answers of one turn share their check. */
+/** The answers of one turn share their check. With up to this many open files, the first one does not wait for that. */
 const CHECKS_UNSHARED_MAX = 16;
 const ROUNDS_UNSUSPENDED = 2;
 /** Beyond this, the application's answers wait anyway, and its further writes would make the next batch larger still. */
@@ -130,14 +130,14 @@ export class FolderReader implements Changes {
   }
 
   sharedLook(): Promise<void> | undefined {
-    if (this.#open.count <= CHECKS_UNSHARED_MAX) return undefined;
+    const isCheap = this.#endOfTurn === undefined && this.#open.count <= CHECKS_UNSHARED_MAX;
     this.#endOfTurn ??= new Promise(resolve =>
       setImmediate(() => {
         this.#endOfTurn = undefined;
         resolve();
       }),
     );
-    return this.#endOfTurn;
+    return isCheap ? undefined : this.#endOfTurn;
   }
 
   /** Call it often while no gate asks for the changes, so that the system's queue does not overflow. */

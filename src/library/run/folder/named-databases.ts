@@ -99,6 +99,8 @@ export class NamedDatabases implements Reserved {
     batch.touch(item.id);
     item.changedNs = null;
     const stored = { ...blocks, chunk: (first: number) => readBlocks(blocks, first) };
+    // The launcher's own descriptor must be closed now, because closing it later would drop SQLite's locks (rule 7).
+    surveyor.release(item);
     const reader = await open({ path: at, stored, writtenAtMs });
     const inodes = reader.stats.map(inodeOf);
     if (this.#isClosed || inodes[0] !== item.inode) {

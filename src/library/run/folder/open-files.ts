@@ -28,6 +28,8 @@ const TICK_MS = 2000;
 const WAITS_FROM_BYTES = 32n * 1024n * 1024n;
 /** More files are not checked within one turn of the event loop. */
 const CHECKS_MAX = 2000;
+/** Leaves enough descriptors for the connections. */
+const DESCRIPTORS_MAX = 512;
 const COMPARED_BYTES_MAX = 16 * 1024 * 1024;
 const SWEEP = { files: 8, everyMs: 50, sliceMs: 2, retryMsMax: 60_000 };
 
@@ -56,6 +58,8 @@ export class OpenFiles {
   quietAtMs = Date.now();
   readonly #parts: OpenFilesParts;
   readonly #files = new Map<Item, OpenFile>();
+  /** Of the files that stay open for long. A stat() by the path takes twice as long. */
+  readonly #descriptors = new Map<Item, number>();
   readonly #sweep = { added: 0, at: 0, immediate: undefined as NodeJS.Immediate | undefined };
 
   constructor(parts: OpenFilesParts) {
@@ -134,6 +138,7 @@ export class OpenFiles {
 
   delete(item: Item): void {
     this.#files.delete(item);
+    this.#closeDescriptor(item);
   }
 
   /** Lets the next batch read those that may have changed. @param checks Otherwise only those of which that is known. */
@@ -153,19 +158,25 @@ export class OpenFiles {
     if (open === undefined) return true;
     const isQuiet = hasSettled(stat) && performance.now() - open.closedAt >= SETTLE_MS;
     // A new file is rarely opened again at once, and many uploads would otherwise be open together.
-    return (isQuiet || isNew) && this.#hasNoWriter(item, open, file) && this.#files.delete(item);
+    const isClosed = (isQuiet || isNew) && this.#hasNoWriter(item, open, file);
+    if (isClosed) this.delete(item);
+    return isClosed;
   }
 
-  /** Call it before a reading of an open file. Returns its state before the reading, and whether trust() may follow. */
-  *protect(file: number, seen: fs.BigIntStats): ReadSteps<[fs.BigIntStats, isProtected: boolean]> {
-    if (!this.#parts.fileSystem!.showsStores) return [seen, false];
-    const waits = seen.size >= WAITS_FROM_BYTES && !hasSettled(seen);
-    if (waits) yield pause(SETTLE_MS);
-    const stat = waits ? fs.fstatSync(file, { bigint: true }) : seen;
-    if (!hasSettled(stat)) return [stat, false];
+  /** Waits until a large file's time has settled. Returns false if there was no need. */
+  *settle(stat: fs.BigIntStats): ReadSteps<boolean> {
+    const waits = stat.size >= WAITS_FROM_BYTES && !hasSettled(stat);
+    if (!waits || !this.#parts.fileSystem!.showsStores) return false;
+    yield pause(SETTLE_MS + 1);
+    return true;
+  }
+
+  /** Call it before a reading of an open file, and after the stat(). Returns whether trust() may follow. */
+  *protect(file: number, stat: fs.BigIntStats): ReadSteps<boolean> {
+    if (!this.#parts.fileSystem!.showsStores || !hasSettled(stat)) return false;
     let isProtected = true;
     yield writeBack(file).catch(() => void (isProtected = false));
-    return [stat, isProtected];
+    return isProtected;
   }
 
   /**
@@ -191,19 +202,20 @@ export class OpenFiles {
     const ageMs = Date.now() - millisecondsOf(open.trustedNs);
     if (ageMs < SETTLE_MS && ageMs >= 0) return;
     open.askAt = performance.now() + Math.min(Math.abs(ageMs), SWEEP.retryMsMax);
-    let file: number | undefined;
     try {
-      file = fs.openSync(locate(this.#parts.root, path), OPEN_FLAGS);
-      if (!this.#hasNoWriter(item, open, file)) return;
-      const stat = fs.fstatSync(file, { bigint: true });
+      const file =
+        this.#descriptors.get(item) ?? fs.openSync(locate(this.#parts.root, path), OPEN_FLAGS);
+      this.#descriptors.set(item, file);
+      const isClosed = this.#hasNoWriter(item, open, file);
+      const isSame = isUnchanged(item, open, fs.fstatSync(file, { bigint: true }));
+      if (isSame && !isClosed && this.#descriptors.size <= DESCRIPTORS_MAX) return;
       // A file without a stamp was not read whole.
-      if (isUnchanged(item, open, stat) && item.changedNs !== null) this.#files.delete(item);
-      else open.trustedNs = null;
+      if (!isSame || (isClosed && item.changedNs === null)) open.trustedNs = null;
+      else if (isClosed) this.#files.delete(item);
     } catch {
       // Any failure counts as open.
-    } finally {
-      if (file !== undefined) fs.closeSync(file);
     }
+    this.#closeDescriptor(item);
   }
 
   /** Call it for each check. The files that were only read then leave soon, but after the answer. */
@@ -217,7 +229,13 @@ export class OpenFiles {
   close(): void {
     clearImmediate(this.#sweep.immediate);
     for (const item of this.#files.keys()) if (!this.isTrusted(item)) item.changedNs = null;
-    this.#files.clear();
+    for (const item of this.#files.keys()) this.delete(item);
+  }
+
+  #closeDescriptor(item: Item): void {
+    const file = this.#descriptors.get(item);
+    this.#descriptors.delete(item);
+    if (file !== undefined) fs.closeSync(file);
   }
 
   #sweepSlice(items: Iterator<Item>): void {
@@ -246,8 +264,11 @@ export class OpenFiles {
   #check(item: Item, open: OpenFile): boolean {
     const [path] = item.entry.paths;
     if (path === undefined) return true;
-    if (open.trustedNs !== null && !isUnchanged(item, open, statAt(this.#parts.root, path)))
-      open.trustedNs = null;
+    if (open.trustedNs === null) return false;
+    const file = this.#descriptors.get(item);
+    const stat =
+      file === undefined ? statAt(this.#parts.root, path) : fs.fstatSync(file, { bigint: true });
+    if (!isUnchanged(item, open, stat)) open.trustedNs = null;
     return open.trustedNs !== null;
   }
 }

@@ -20,23 +20,24 @@ import { IS_PROOF } from '../../../support/proof.ts';
 import { NEVER, oneNode, openGate } from './one-node.ts';
 import { describeFolder, stepsOf } from './steps.ts';
 
-async function world(ignored: string[] = [], parent?: string) {
+async function world(ignored: string[] = [], parent?: string, files: string[] = []) {
   const node = await oneNode(parent);
   const open = (name: string) =>
-    new LocalFolder(layoutOf({ dir: join(node.folder, name), files: [], ignored }, {}), () => {});
+    new LocalFolder(layoutOf({ ...settingsOf(join(node.folder, name)), ignored }, {}), () => {});
+  const settingsOf = (dir: string) => ({ dir, files: files.map(name => join(dir, name)) });
   const folders = [open('one'), open('two')] as [LocalFolder, LocalFolder];
   onTestFinished(() => {
     for (const one of folders) one.close();
   });
   /** The test's own process stands for the application. */
-  async function start(folder: LocalFolder) {
+  async function start(folder: LocalFolder, processes = [process.pid]) {
     const writer = await node.claim();
     await folder.write(node.current(), 1);
     writer.onBatch = batch => folder.reached(batch);
     const attachment = new FolderAttachment(folder, () => {});
     onTestFinished(() => attachment.close());
     const group = {
-      processes: [process.pid],
+      processes,
       whileSuspended: (work: () => Promise<void>) => work(),
     };
     const running = { group, signal: NEVER, log() {}, probe: async () => {}, lostLocks() {} };
@@ -411,6 +412,37 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     await expect.poll(names, { timeout: 30_000 }).toContain('FOLDER_CHECK_SLOW');
     fs.closeSync(file);
     await expect.poll(names, { timeout: 30_000 }).not.toContain('FOLDER_CHECK_SLOW');
+  });
+
+  test('rule 27: the launcher keeps its locks on a database that it had checked as an open file', async () => {
+    const { folders, start } = await world([], undefined, ['a.db', 'b.db']);
+    const { path } = folders[0];
+    const processes: number[] = [];
+    const run = await start(folders[0], processes);
+    const program = `const { DatabaseSync } = require('node:sqlite');
+      const all = ['a', 'b'].map(name => new DatabaseSync('${path}/' + name + '.db'));
+      for (const db of all) db.exec('CREATE TABLE t (n)');
+      process.stdin.on('data', () => all[0].exec('PRAGMA journal_mode = WAL; INSERT INTO t VALUES (1)'));
+      console.log();`;
+    using application = spawn(process.execPath, ['-e', program]);
+    processes.push(application.pid!);
+    await once(application.stdout, 'data');
+    const gate = await run.serve();
+    const passesUntil = async (isDone: () => boolean) => {
+      for (const until = Date.now() + 20_000; !isDone() && Date.now() < until; await pause(20))
+        await gate.pass();
+    };
+    const restsUntil = Date.now() + 500;
+    await passesUntil(() => Date.now() > restsUntil);
+    application.stdin.write('switch');
+    const hasLockOn = (name: string) => {
+      const inode = fs.statSync(join(path, name), { throwIfNoEntry: false })?.ino;
+      const lock = new RegExp(`POSIX .* ${process.pid} \\w+:\\w+:${inode} `);
+      return lock.test(fs.readFileSync('/proc/locks', 'latin1'));
+    };
+    await passesUntil(() => hasLockOn('a.db-shm'));
+    await gate.pass();
+    expect(['a.db', 'a.db-shm'].map(hasLockOn)).toEqual([true, true]);
   });
 
   test('rule 26: an uploaded WAL keeps all its bytes, and one that SQLite uses is read in part', async () => {

@@ -15,8 +15,8 @@ import { memoryCluster } from '../../library/sqlite/database.ts';
 const OFF = 'PRAGMA foreign_keys = OFF';
 const ON = 'PRAGMA foreign_keys = ON';
 const REFUSAL = 'refer to deleted rows of plans';
-/** Cascades with foreign keys on, and is refused without them. */
-const REPLACE = 'REPLACE INTO plans SELECT * FROM plans';
+/** Cascades with foreign keys on, and is refused without them, because other rows take the keys. */
+const REPLACE = "REPLACE INTO plans SELECT * FROM (SELECT 1 AS id, 'x' UNION SELECT 2, 'y')";
 const SCHEMA = `CREATE TABLE plans (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
   CREATE TABLE subscriptions (plan REFERENCES plans ON DELETE CASCADE);
   CREATE TABLE offers (plan REFERENCES plans ON DELETE SET NULL);

@@ -129,12 +129,10 @@ class Writer {
     return step >= 0;
   }
 
-  /** Many steps change nothing. */
+  /** Many steps change nothing, and a writer that runs ahead can return to an earlier state. Its next step may be under way. */
   hasReached(step: number): boolean {
-    return (
-      this.#states.lastIndexOf(this.#states[this.replicated]!, step) === step ||
-      this.replicated >= step
-    );
+    const next = this.#states.indexOf(this.#states[this.replicated]!, step);
+    return this.replicated >= step || (next >= 0 && next <= Math.min(this.done + 1, this.#wanted));
   }
 }
 
@@ -171,6 +169,7 @@ async function verdictOf({ seed, parent, hasEvents = true, floods = 0.04 }: Tria
     tree: new Tree(),
     rows: current(),
     appendCheckOf: () => null,
+    mayWriteDirectly: () => false,
     log() {},
     onChanged() {},
     onCost() {},

@@ -565,7 +565,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning:
       'This file of the application is in most replicated batches. An answer waits until all earlier changes are replicated, so the file slows the answers.',
     advice:
-      'If it is a log or a cache, restart each node with --ignore for it, or let the application write it elsewhere. An ignored file is neither replicated nor backed up, so do not ignore data.',
+      'If it is a cache, or a log for people to read, restart each node with --ignore for it, or let the application write it elsewhere. An ignored file is neither replicated nor backed up, so never ignore data, or the log or journal of a store.',
   },
   WRITE_UNREPORTED: {
     only: 'library',
@@ -618,7 +618,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning:
       'A symbolic link in --dir leads to a writable place outside it. Only the link is replicated, so a failover loses what the application writes there.',
     advice:
-      'On the active node, replace the link by the files to which it leads. If those may be lost, restart each node with --ignore for the absolute path of the target.',
+      'On the active node, replace the link by the files to which it leads. If those may be lost or are only read, restart each node with --ignore for the absolute path of the target.',
   },
   PORT_BLOCKED: {
     only: 'library',

@@ -24,6 +24,8 @@ export interface Compared {
   readonly size: number;
   /** Whether the file has grown by a block that has no row. */
   readonly hasNewHoles: boolean;
+  /** The offset of the first block that differs, or Infinity. */
+  readonly firstChange: number;
 }
 
 const CHUNK_BYTES = chunkPagesOf(1);
@@ -40,6 +42,7 @@ interface Pass {
   /** The first block from this one on that has a row, stored or unsent. The blocks must not go back. */
   nextRow(block: number): number;
   hasNewHoles: boolean;
+  firstChange: number;
 }
 
 export class BlockComparer {
@@ -89,9 +92,9 @@ export class BlockComparer {
         if (!hasLength || hash !== before?.get(at)) this.#putDiffering(pass, at, bytes);
         hashes?.set(at, hash!);
       }
-      if (bytes.length < wanted) return { size: at + bytes.length, hasNewHoles: pass.hasNewHoles };
+      if (bytes.length < wanted) return { ...pass, size: at + bytes.length };
     }
-    return { size: to, hasNewHoles: pass.hasNewHoles };
+    return { ...pass, size: to };
   }
 
   /** Whether the file has the stored block at this offset. */
@@ -112,7 +115,14 @@ export class BlockComparer {
         );
       return next;
     };
-    return { id, known, omitsZeros: rows.mayOmitZeros(), nextRow, hasNewHoles: false };
+    return {
+      id,
+      known,
+      omitsZeros: rows.mayOmitZeros(),
+      nextRow,
+      hasNewHoles: false,
+      firstChange: Infinity,
+    };
   }
 
   /** Skips the whole chunks in which the file has no data, and the cluster no row. */
@@ -131,6 +141,7 @@ export class BlockComparer {
   #putDiffering(pass: Pass, at: number, bytes: Buffer): void {
     const { id } = pass;
     for (const [number, piece] of this.#differing(id, pass.known, at, bytes)) {
+      pass.firstChange = Math.min(pass.firstChange, (number - 1) * pass.known.block);
       if (!pass.omitsZeros || !isZero(piece)) this.#batch.put(id, number, Buffer.from(piece));
       else if (pass.nextRow(number) === number) this.#batch.put(id, number, NO_BYTES);
       else pass.hasNewHoles = true;

@@ -66,7 +66,7 @@ export class CheckedAttachment implements Attachment {
     const found = paths.length === 0 ? null : yield* findOnDisk(layout, paths);
     if (found !== null)
       throw new Error(
-        `the application's file ${found.file} contains ${found.path}, but the nodes on this machine do not have the same path for --dir. After a failover, the application could write outside its folder. Let it store relative paths, or run each node in its own container or machine with the same path. If that file is a log, give it to --ignore. If the application never uses the stored path, start all nodes with --allow-stored-path`,
+        `the application's file ${found.file} contains ${found.path}, but the nodes on this machine do not have the same path for --dir. After a failover, the application could write outside its folder. Let it store relative paths, or run each node in its own container or machine with the same path. If that file is a log for people to read, give it to --ignore, but never a store's own log or journal, such as 000004.log. If the application never uses the stored path, start all nodes with --allow-stored-path`,
       );
   }
 

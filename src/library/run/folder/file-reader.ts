@@ -38,6 +38,7 @@ export interface FileReaderParts {
   readonly open: OpenFiles;
   /** Null unless the application has the file open for writing, and can only append to it. */
   appendCheckOf(inode: bigint): AppendCheck | null;
+  onUnreported(path: Path): void;
 }
 
 export class FileReader {
@@ -90,6 +91,8 @@ export class FileReader {
     const { root, batch, open } = this.#parts;
     if (batch.isUnlanded(item.id)) yield 'land';
     const isNew = batch.touch(item.id).before === null;
+    const isAudited = this.suspects.delete(item);
+    const hasPassed = open.passes(item, seen);
     item.changedNs = null;
     if (this.isLockTable(item)) open.delete(item);
     else open.add(item);
@@ -106,11 +109,23 @@ export class FileReader {
       const from = isKept ? this.#appendedFrom(item, file, Number(stat.size)) : 0;
       const isClosed = !isKept && open.closeBeforeReading(item, file, stat, isNew);
       isKept ||= !isClosed && this.#keepIfAppended(item, file, stat);
-      yield* this.#readFrom(path, item, file, from, isClosed);
+      const { size, block } = item.entry as FileEntry;
+      const firstChange = yield* this.#readFrom(path, item, file, isAudited ? 0 : from, isClosed);
+      const trustedTo = hasPassed ? size : from - (from % block);
+      if (isAudited && firstChange < trustedTo) this.#reportMissed(path, item, file, seen);
       return true;
     } finally {
       if (!isKept) fs.closeSync(file);
     }
+  }
+
+  /** Rule 30: the audit has found other bytes where the launcher had believed in none. A write during the audit proves nothing. */
+  #reportMissed(path: Path, item: Item, file: number, seen: fs.BigIntStats): void {
+    const { open, onUnreported } = this.#parts;
+    if (fs.fstatSync(file, { bigint: true }).ctimeNs !== seen.ctimeNs) return;
+    open.pin(item);
+    this.#appended.opened(item);
+    onUnreported(path);
   }
 
   /** An empty file need not be readable, as tar's placeholder for a link is not. A store needs a larger size first. */
@@ -129,13 +144,14 @@ export class FileReader {
     return true;
   }
 
+  /** Returns the offset of the first change. It is Infinity for a WAL that is in use, whose frames count only later. */
   *#readFrom(
     path: Path,
     item: Item,
     file: number,
     appendedFrom: number,
     wasClosed: boolean,
-  ): ReadSteps {
+  ): ReadSteps<number> {
     const { batch, open } = this.#parts;
     // A writer may have ended between the first stat and the lease.
     let stat = fs.fstatSync(file, { bigint: true });
@@ -161,11 +177,13 @@ export class FileReader {
     if (isProtected || hasEvents()) open.trust(item, stat, hasEvents());
     // Rule 30: the audit compares a file without a stamp once more.
     if (isFinal && from === 0 && wal === null && !this.isLockTable(item)) stamp(item, stat);
+    return wal === null ? compared.firstChange : Infinity;
   }
 
   /** Returns true if the descriptor must stay open. */
   #keepIfAppended(item: Item, file: number, stat: fs.BigIntStats): boolean {
-    const { watcher, appendCheckOf } = this.#parts;
+    const { watcher, open, appendCheckOf } = this.#parts;
+    if (open.isPinned(item)) return false;
     if (stat.size < APPEND_FROM_BYTES || stat.size <= (item.entry as FileEntry).size) return false;
     watcher.read();
     const check = appendCheckOf(inodeOf(stat));
@@ -176,8 +194,7 @@ export class FileReader {
   /** Its first and last stored blocks show a file that was emptied and written again. */
   #appendedFrom(item: Item, file: number, size: number): number {
     const known = item.entry as FileEntry;
-    if (this.suspects.delete(item) || known.size < APPEND_FROM_BYTES || size <= known.size)
-      return 0;
+    if (known.size < APPEND_FROM_BYTES || size <= known.size) return 0;
     const last = (Math.floor(known.size / known.block) - 1) * known.block;
     const isSame = [0, last].every(at => this.#blocks.hasBlock(file, item.id, known, at));
     return isSame ? known.size : 0;

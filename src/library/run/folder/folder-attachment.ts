@@ -8,6 +8,7 @@ import type { Item } from '../copy/tree.ts';
 import { targetOf } from '../file/local-data.ts';
 import { databasesOf } from '../file/other-state.ts';
 import type { Changes } from '../launcher/site.ts';
+import { directCheckOf } from '../process/direct-writes.ts';
 import { appendCheckOf, writtenBy } from '../process/open-files.ts';
 import { openedBy } from '../process/process-list.ts';
 import {
@@ -59,6 +60,7 @@ export class FolderAttachment implements Attachment {
       fileSystem: folder.fileSystem,
       rows: stored,
       appendCheckOf: inode => appendCheckOf(this.#application.group.processes, inode),
+      mayWriteDirectly: directCheckOf(() => this.#application.group.processes),
       suspend: until => void this.#application.group.whileSuspended(() => until),
       onChanged: round => this.#warnOfWriter(round),
       onCost: (path, bytes) => folder.costs.add(path, bytes),

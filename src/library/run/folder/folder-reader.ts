@@ -11,6 +11,7 @@ import { statAt } from '../copy/disk.ts';
 import { everyTenSeconds, Pace, paced, type Steps } from '../copy/steps.ts';
 import type { Item, Tree } from '../copy/tree.ts';
 import type { Changes } from '../launcher/site.ts';
+import type { DirectCheck } from '../process/direct-writes.ts';
 import type { AppendCheck } from '../process/open-files.ts';
 import type { Part } from '../state/page-writer.ts';
 import { Replaced } from '../wal/wal-reader.ts';
@@ -47,6 +48,7 @@ export interface FolderReaderParts {
   readonly rootAccess?: Access | undefined;
   isIgnored(path: Path): boolean;
   appendCheckOf(inode: bigint): AppendCheck | null;
+  readonly mayWriteDirectly: DirectCheck;
   /** Stops the application until the promise resolves. */
   suspend(until: Promise<void>): void;
   /** Is called after a round that was no cut, and may throw. */
@@ -76,7 +78,7 @@ export class FolderReader implements Changes {
 
   /** It watches the folder at once, so a folder that has just been checked needs no scan. */
   constructor(parts: FolderReaderParts) {
-    const { root, tree, rows, isIgnored, rootAccess, hasEvents, fileSystem } = parts;
+    const { root, tree, rows, isIgnored, rootAccess, hasEvents } = parts;
     const batch = new NextBatch(tree, (path, bytes) => {
       if (!this.databases.has(path)) parts.onCost(path, bytes);
     });
@@ -94,7 +96,7 @@ export class FolderReader implements Changes {
       matters: (path, change) => this.#matters(path, change),
       onUse: (path, use) => this.#noteUse(path, use),
     });
-    const open = new OpenFiles({ root, watcher, fileSystem });
+    const open = new OpenFiles({ ...parts, watcher });
     const files = new FileReader({ ...parts, batch, watcher, open });
     const common = { root, watcher, open, files, reserved: this.databases, isIgnored };
     this.#watcher = watcher;

@@ -11,6 +11,7 @@ import { type FileEntry, locate } from '../../sqlite/import-export/folder-entrie
 import { statAt } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
 import type { Item } from '../copy/tree.ts';
+import type { DirectCheck } from '../process/direct-writes.ts';
 import { inodeOf } from '../system/inode.ts';
 import { grantsLease } from '../system/linux.ts';
 import type { ReadSteps } from './block-comparer.ts';
@@ -24,6 +25,8 @@ export const OPEN_FLAGS: number =
 const SETTLE_MS = 50;
 /** The coarsest clock of a file system. */
 const TICK_MS = 2000;
+/** How long a direct write may take. */
+const DIRECT_MS = 10_000;
 /** A larger file is compared once after it has settled, instead of twice before. */
 const WAITS_FROM_BYTES = 32n * 1024n * 1024n;
 /** More files are not checked within one turn of the event loop. */
@@ -51,6 +54,7 @@ export interface OpenFilesParts {
   readonly watcher: Watcher;
   /** Null if no file counts as open: no application runs on the folder, or each answer needs a scan anyway. */
   readonly fileSystem: FileSystem | null;
+  readonly mayWriteDirectly: DirectCheck;
 }
 
 export class OpenFiles {
@@ -131,6 +135,16 @@ export class OpenFiles {
     if (open !== undefined) open.isPinned = true;
   }
 
+  isPinned(item: Item): boolean {
+    return this.#files.get(item)?.isPinned === true;
+  }
+
+  /** Whether the check for each answer would let this state of the file pass. */
+  passes(item: Item, stat: fs.BigIntStats): boolean {
+    const open = this.#files.get(item);
+    return open !== undefined && isUnchanged(item, open, stat);
+  }
+
   distrust(item: Item): void {
     const open = this.#files.get(item);
     if (open !== undefined) open.trustedNs = null;
@@ -174,6 +188,7 @@ export class OpenFiles {
   /** Call it before a reading of an open file, and after the stat(). Returns whether trust() may follow. */
   *protect(file: number, stat: fs.BigIntStats): ReadSteps<boolean> {
     if (!this.#parts.fileSystem!.showsStores || !hasSettled(stat)) return false;
+    if (this.#awaitsDirectWrite(stat)) return false;
     let isProtected = true;
     yield writeBack(file).catch(() => void (isProtected = false));
     return isProtected;
@@ -230,6 +245,12 @@ export class OpenFiles {
     clearImmediate(this.#sweep.immediate);
     for (const item of this.#files.keys()) if (!this.isTrusted(item)) item.changedNs = null;
     for (const item of this.#files.keys()) this.delete(item);
+  }
+
+  #awaitsDirectWrite(stat: fs.BigIntStats): boolean {
+    const changedMs = millisecondsOf(stat.ctimeNs);
+    if (Math.abs(Date.now() - changedMs) >= DIRECT_MS) return false;
+    return this.#parts.mayWriteDirectly(inodeOf(stat), changedMs + SETTLE_MS);
   }
 
   #closeDescriptor(item: Item): void {

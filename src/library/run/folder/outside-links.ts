@@ -168,7 +168,7 @@ export function* refuseOutsideLinks(layout: Layout, source: string): Steps {
   const links = yield* new OutsideLinks({ layout, source }).all();
   if (links.length > 0)
     throw new Error(
-      `${source} has a symbolic link to a writable place outside --dir: ${linksText(links)}. A failover would lose what the application writes there. Replace the link by the files to which it leads. If those may be lost, give the target's absolute path to --ignore`,
+      `${source} has a symbolic link to a writable place outside --dir: ${linksText(links)}. A failover would lose what the application writes there. Replace the link by the files to which it leads. If those may be lost or are only read, give the target's absolute path to --ignore`,
     );
 }
 

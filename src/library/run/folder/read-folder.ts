@@ -43,6 +43,7 @@ export async function* readFolder(given: FolderSource): AsyncGenerator<Part, voi
     fileSystem: null,
     rows: stored,
     appendCheckOf: () => null,
+    mayWriteDirectly: () => false,
     suspend() {},
     onCost() {},
     onUnreported() {},

@@ -1,6 +1,7 @@
 // The files that other processes may write, as Linux shows them.
 
 import * as fs from 'node:fs';
+import { hasCode } from '../../../core/base/files.ts';
 import { isInside } from '../../../core/base/system-path.ts';
 import { inodeOf } from '../system/inode.ts';
 import { allProcesses, openFilesOf, textOf } from './process-list.ts';
@@ -55,14 +56,38 @@ export function appendCheckOf(pids: readonly number[], inode: bigint): AppendChe
   }
 }
 
+/** The inodes that these processes have open for writing with O_DIRECT. Null if one of them can't be inspected. */
+export function directFilesOf(pids: readonly number[]): Set<bigint> | null {
+  const inodes = new Set<bigint>();
+  for (const pid of pids) {
+    try {
+      for (const descriptor of fs.readdirSync(`/proc/${pid}/fd`)) {
+        const inode = inodeAt(pid, descriptor);
+        const flags = flagsOf(pid, descriptor);
+        if (inode !== null && flags & WRITING && flags & fs.constants.O_DIRECT) inodes.add(inode);
+      }
+    } catch (error) {
+      if (!hasCode(error, 'ENOENT', 'ESRCH')) return null;
+    }
+  }
+  return inodes;
+}
+
 /** Throws if the process may not be inspected. */
 function writersOf(pid: number, inode: bigint): { pid: number; descriptor: string }[] {
-  const descriptors = fs.readdirSync(`/proc/${pid}/fd`).filter(descriptor => {
-    const options = { bigint: true, throwIfNoEntry: false } as const;
-    const stat = fs.statSync(`/proc/${pid}/fd/${descriptor}`, options);
-    return stat !== undefined && inodeOf(stat) === inode && flagsOf(pid, descriptor) & WRITING;
-  });
+  const descriptors = fs
+    .readdirSync(`/proc/${pid}/fd`)
+    .filter(one => inodeAt(pid, one) === inode && flagsOf(pid, one) & WRITING);
   return descriptors.map(descriptor => ({ pid, descriptor }));
+}
+
+/** Null if the descriptor has gone. */
+function inodeAt(pid: number, descriptor: string): bigint | null {
+  const stat = fs.statSync(`/proc/${pid}/fd/${descriptor}`, {
+    bigint: true,
+    throwIfNoEntry: false,
+  });
+  return stat === undefined ? null : inodeOf(stat);
 }
 
 /** Those of open(), or 0 if the descriptor has gone. */

@@ -19,6 +19,7 @@ import { Dice } from '../../../support/dice.ts';
 import { IS_PROOF } from '../../../support/proof.ts';
 import { NEVER, oneNode, openGate } from './one-node.ts';
 import { describeFolder, stepsOf } from './steps.ts';
+import { aioContext, allocate } from './unseen-writes.ts';
 
 async function world(ignored: string[] = [], parent?: string, files: string[] = []) {
   const node = await oneNode(parent);
@@ -330,6 +331,67 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     writeUnseen('newest');
     await gate.pass();
     expect(fs.readFileSync(join(await folders[1].keep(current()), 'file'), 'utf8')).toBe('newest');
+  });
+
+  test('rule 30: the verdict names a file with a hole that an appending descriptor has punched', async () => {
+    const { folders, start, current } = await world();
+    const { path, problems } = folders[0];
+    const gate = await (await start(folders[0])).serve();
+    const appender = fs.openSync(join(path, 'log'), 'a');
+    onTestFinished(() => fs.closeSync(appender));
+    const append = async (bytes: number) => {
+      fs.writeSync(appender, Buffer.alloc(bytes, 1));
+      await gate.pass();
+    };
+    for (const bytes of [5 * 2 ** 20, 10, 10]) await append(bytes);
+    await gate.passLast();
+    expect(problems.all).toEqual([]);
+    const isWhole = async () =>
+      fs.readFileSync(join(await folders[1].keep(current()), 'log')).equals(readOf(appender));
+    const readOf = (file: number) => {
+      const bytes = Buffer.alloc(fs.fstatSync(file).size, 1);
+      for (const at of holes) bytes.fill(0, at, at + 4096);
+      return bytes;
+    };
+    const holes = [2 ** 20];
+    allocate(appender, 3, holes[0]!, 4096);
+    await append(10);
+    await gate.passLast();
+    expect(problems.all.map(({ name }) => name)).toEqual(['WRITE_UNREPORTED']);
+    expect(await isWhole()).toBe(true);
+    await append(10);
+    holes.push(2 ** 21);
+    allocate(appender, 3, holes[1]!, 4096);
+    await append(10);
+    expect(await isWhole()).toBe(true);
+  });
+
+  test('rule 24: a file that is open with O_DIRECT is compared for each answer while AIO is in use', async ({
+    skip,
+  }) => {
+    const { folders, start } = await world();
+    const { path, fileSystem } = folders[0];
+    if (!fileSystem!.showsStores) skip();
+    const gate = await (await start(folders[0])).serve();
+    using _ = aioContext();
+    const { O_RDWR, O_DIRECT } = fs.constants;
+    for (const [name, flags] of Object.entries({ direct: O_RDWR | O_DIRECT, plain: O_RDWR })) {
+      fs.writeFileSync(join(path, name), name);
+      const file = fs.openSync(join(path, name), flags);
+      onTestFinished(() => fs.closeSync(file));
+    }
+    const comparedForAnswer = async () => {
+      using compared = vi.spyOn(BlockComparer.prototype, 'compare');
+      await gate.pass();
+      return [...new Set(compared.mock.calls.map(([, { entry }]) => entry.paths[0]))];
+    };
+    await pause(60);
+    await gate.pass();
+    expect(await comparedForAnswer()).toEqual(['direct']);
+    const later = Date.now() + 10_000;
+    using _clock = vi.spyOn(Date, 'now').mockReturnValue(later);
+    await gate.pass();
+    expect(await comparedForAnswer()).toEqual([]);
   });
 
   test('rule 30: the audit lists the folders too', async () => {

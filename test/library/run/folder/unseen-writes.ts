@@ -1,7 +1,7 @@
 // The seeded changes for which Linux makes no event, or none under the file's name. Each becomes visible with one system call or
 // one store. They use files of their own, which no other step truncates, because a store beyond a file's end kills the process.
 
-import { dlopen } from 'node:ffi';
+import { dlopen, getRawPointer } from 'node:ffi';
 import * as fs from 'node:fs';
 import { type FileMap, mapFile } from '../../../../src/library/run/system/linux.ts';
 import type { Dice } from '../../../support/dice.ts';
@@ -15,7 +15,16 @@ const FOLLOW_LINK = 0x400;
 const { functions: libc } = dlopen(null, {
   linkat: { arguments: ['i32', 'buffer', 'i32', 'buffer', 'i32'], return: 'i32' },
   fallocate: { arguments: ['i32', 'i32', 'i64', 'i64'], return: 'i32' },
+  syscall: { arguments: ['i64', 'u64', 'u64'], return: 'i64' },
 });
+
+/** Makes this process a user of Linux's AIO. */
+export function aioContext(): Disposable {
+  const [setUp, destroy] = process.arch === 'x64' ? [206n, 207n] : [0n, 1n];
+  const id = Buffer.allocUnsafeSlow(8).fill(0);
+  if (libc.syscall(setUp, 1n, getRawPointer(id)) !== 0n) throw new Error('io_setup has failed');
+  return { [Symbol.dispose]: () => void libc.syscall(destroy, id.readBigUInt64LE(), 0n) };
+}
 
 export const at = (root: string, path: string) => Buffer.from(`${root}/${path}`, 'latin1');
 

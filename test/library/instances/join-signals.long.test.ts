@@ -121,7 +121,7 @@ test.concurrent('SIGUSR2 stops no job in an application that handles it', async 
 });
 
 test.concurrent("on a platform with a short grace period, the run's signal fires and the node closes", async () => {
-  const setUp = `Object.assign(process.env, { KONTIKI_ISOLATED: '', KONTIKI_PEERS: './short', KONTIKI_ONE_MACHINE: '1', FLY_MACHINE_ID: 'a' });`;
+  const setUp = `Object.assign(process.env, { KONTIKI_ISOLATED: '', KONTIKI_PEERS: './short', KONTIKI_ONE_MACHINE: 'force', FLY_MACHINE_ID: 'a' });`;
   const program = await start(setUp + JOIN);
   await program.kill('SIGTERM');
   expect(program.log).toContain('did not finish within drainMs (1500 ms)');

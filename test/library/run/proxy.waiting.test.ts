@@ -555,7 +555,9 @@ describe('the proxy', () => {
     const plain = send(inClear.port, { method: 'POST' }, 'password');
     expect([await isPending(plain), seen.length]).toEqual([true, 1]);
     await inClear.proxy.close(0);
-    expect((await plain).status).toBe(503);
+    // The close may meet one of its repeated attempts, whose outcome the proxy then does not know.
+    expect((await plain).status).toBeOneOf([502, 503]);
+    expect(seen).toHaveLength(1);
   });
 
   const hasAddress = Object.values(networkInterfaces())

@@ -49,7 +49,7 @@ export default defineConfig({
       { name: 'waiting', include: named('waiting'), testTimeout: 60_000 },
       // Their load would starve the processes of other tests, or they measure the heap of a new process.
       { name: 'alone', include: named('alone'), maxWorkers: 1, isolate: true },
-      { name: 'proof', include: named('proof') },
+      { name: 'proof', include: named('proof'), testTimeout: 60_000 },
     ].map(test => ({ test })),
   },
 });

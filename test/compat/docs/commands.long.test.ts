@@ -218,7 +218,7 @@ test('the reference on TLS: the certificate is of its CA, for its address', asyn
 });
 
 const SIMULATIONS = commandsOf('docs/internals/simulator.md');
-/** test/verify/lab-kit/command.long.test.ts runs these. */
+/** test/verify/lab-kit/command.proof.test.ts runs these. */
 for (const line of ['docs/guide/lab.md', 'docs/guide/lab-service.md'].flatMap(page =>
   commandsOf(page),
 ))

@@ -4,6 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { pause } from '../../support/process-wait.ts';
+import { IS_PROOF, sampledInCi } from '../../support/proof.ts';
 import { hasHistory, LAST_RELEASE } from '../../support/released.ts';
 import { load, type Release } from './starters.ts';
 import { WAIT, WrittenService } from './written-service.ts';
@@ -68,7 +69,7 @@ describe.runIf(hasHistory())('instances of the last release', { timeout: 300_000
   });
 
   describe('with requireLease: false', () => {
-    test.each(['shared', 'isolated'] as const)(
+    test.each(sampledInCi(['shared', 'isolated'] as const, store => store === 'shared'))(
       'keep a new instance waiting until they run without the option, with the store %s',
       async store => {
         const service = await WrittenService.create(4, store);
@@ -98,26 +99,28 @@ describe.runIf(hasHistory())('instances of the last release', { timeout: 300_000
       await service.expectNoLoss();
     });
 
-    test('leave all their writes to the waiting instances when they stop', async () => {
-      const service = await WrittenService.create(6, 'shared');
-      await service.start(THREE, { release: older, requireLease: false });
-      await Promise.all([3, 4, 5].map(i => waitsAndNamesTheStep(service, i)));
-      await Promise.all(THREE.map(i => service.close(i)));
-      for (const i of [3, 4, 5]) await service.writesOn(i);
-      await service.expectNoLoss();
-    });
+    if (IS_PROOF)
+      test('leave all their writes to the waiting instances when they stop', async () => {
+        const service = await WrittenService.create(6, 'shared');
+        await service.start(THREE, { release: older, requireLease: false });
+        await Promise.all([3, 4, 5].map(i => waitsAndNamesTheStep(service, i)));
+        await Promise.all(THREE.map(i => service.close(i)));
+        for (const i of [3, 4, 5]) await service.writesOn(i);
+        await service.expectNoLoss();
+      });
 
-    test('leave a store that opens after their crash', async () => {
-      const service = await WrittenService.create(1, 'isolated');
-      await service.start([0], { release: older, requireLease: false });
-      const old = service.nodes.get(0)!;
-      await old.map('saved').set('k', 'kept');
-      // A save that is in progress may lack the write.
-      const { checkpoints } = old.metrics();
-      await expect.poll(() => old.metrics().checkpoints, WAIT).toBeGreaterThan(checkpoints + 1);
-      await service.killAll();
-      await service.start([0], TODAY);
-      expect(await service.nodes.get(0)!.map('saved').get('k')).toBe('kept');
-    });
+    if (IS_PROOF)
+      test('leave a store that opens after their crash', async () => {
+        const service = await WrittenService.create(1, 'isolated');
+        await service.start([0], { release: older, requireLease: false });
+        const old = service.nodes.get(0)!;
+        await old.map('saved').set('k', 'kept');
+        // A save that is in progress may lack the write.
+        const { checkpoints } = old.metrics();
+        await expect.poll(() => old.metrics().checkpoints, WAIT).toBeGreaterThan(checkpoints + 1);
+        await service.killAll();
+        await service.start([0], TODAY);
+        expect(await service.nodes.get(0)!.map('saved').get('k')).toBe('kept');
+      });
   });
 });

@@ -135,10 +135,11 @@ describe('from the last release', { timeout: 600_000 }, () => {
       await service.updateRollBackAndFinish();
     });
 
-  test('replicas that share only a store keep serving', async () => {
-    await using service = await Service.of(2, await instanceStarter(2, 'isolated'));
-    await service.updateRollBackAndFinish(true);
-  });
+  if (IS_PROOF)
+    test('replicas that share only a store keep serving', async () => {
+      await using service = await Service.of(2, await instanceStarter(2, 'isolated'));
+      await service.updateRollBackAndFinish(true);
+    });
 
   test('a mix of releases bootstraps in the format of the older', async () => {
     const start = await instanceStarter(3);

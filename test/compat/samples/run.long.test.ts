@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { dirOf, Launchers, type Member, type Start, withDir } from '../../library/run/launchers.ts';
-import { sampledInCi } from '../../support/proof.ts';
+import { IS_PROOF, sampledInCi } from '../../support/proof.ts';
 import { unpack } from '../../support/stored/archive.ts';
 import { PEER_PORTS, RUN_CONTENTS } from '../../support/stored/run-data.ts';
 import {
@@ -127,15 +127,16 @@ describe.each(RELEASES_WITH_FOLDER)('a folder that %s has stored', release => {
     await expectFolder(await cluster.active());
   });
 
-  test('empty members that restore the backup refuse --file-only, write no backup, and then start with --dir', async () => {
-    using backup = new Sample(release, 'run-folder-backup');
-    await using cluster = await restoring(backup);
-    const steps = 'backups of a cluster with a folder.*with --dir.*a new backup location';
-    await expectRefusedRestore(cluster, backup, () => ({}), steps);
-    await Promise.all(cluster.members.map(member => member.start(withDir(member)).ready()));
-    await expectFolder(await cluster.active());
-    expect(cluster.members.flatMap(launcherFolders)).toEqual(Array(3).fill('app.kontiki'));
-  });
+  if (IS_PROOF)
+    test('empty members that restore the backup refuse --file-only, write no backup, and then start with --dir', async () => {
+      using backup = new Sample(release, 'run-folder-backup');
+      await using cluster = await restoring(backup);
+      const steps = 'backups of a cluster with a folder.*with --dir.*a new backup location';
+      await expectRefusedRestore(cluster, backup, () => ({}), steps);
+      await Promise.all(cluster.members.map(member => member.start(withDir(member)).ready()));
+      await expectFolder(await cluster.active());
+      expect(cluster.members.flatMap(launcherFolders)).toEqual(Array(3).fill('app.kontiki'));
+    });
 });
 
 // Only 0.13 could move a running cluster from one file to a folder. The nodes' data is in the launchers' folders.

@@ -12,6 +12,7 @@ import { LAB_RECORDING } from '../../../ui/engine/lab-lines.ts';
 import { LESSONS } from '../../../ui/lessons/index.ts';
 import { EN } from '../../../ui/words/en.ts';
 import { browserPath, launchBrowser } from '../../support/browser.ts';
+import { sampledInCi } from '../../support/proof.ts';
 import { CLASSIC_BUGS } from '../lab-kit/student-bugs.ts';
 import { moduleOf, scenarioNamed } from '../lab-kit/students.ts';
 import { notVisible, readLesson } from './in-page.ts';
@@ -66,69 +67,73 @@ describe.skipIf(path === null)('the playground', { timeout: PATIENCE_MS }, () =>
     expect(hidden, name).toEqual([]);
   }
 
-  describe.each([
+  const viewports = [
     { width: 1366, height: 768 },
     { width: 390, height: 844 },
-  ])('at $width by $height', viewport => {
-    beforeAll(() => page.setViewportSize(viewport));
+  ];
+  describe.each(sampledInCi(viewports, ({ width }) => width === 390))(
+    'at $width by $height',
+    viewport => {
+      beforeAll(() => page.setViewportSize(viewport));
 
-    test.each(LESSONS)('shows the text and the verdict at each stop of $id', async lesson => {
-      const { id, scenes } = lesson;
-      await open(`#lesson=${id}`);
-      await expectVisible(`${id}-start`, 'h1', '.say', '.holds');
-      const { stops, hidden, verdicts } = await page.evaluate<Record<string, unknown[]>>(
-        readLesson(scenes.length),
-      );
-      await screenshot(`${id}-end`);
-      expect({ stops, hidden }).toEqual({ stops: scenes.map((_, i) => i + 1), hidden: [] });
-      if (lesson.settings?.broken !== undefined) expect(verdicts).not.toEqual([]);
-    });
-
-    test('shows the verdict on a rule from the end of the list', async () => {
-      await open('#lesson=break');
-      await expectVisible('rule-list', '.tool details:first-of-type .answers :first-child');
-      await page.getByText(EN.brokenGroups.members).click();
-      await page.getByRole('button', { name: EN.broken['learners-counted'] }).click();
-      await expectVisible(
-        'broken-rule',
-        '.taken-out',
-        '.verdict .broken',
-        '.server .body',
-        '.logs table',
-      );
-    });
-
-    test('explains Figure 3, and shows a run that breaks each property', async () => {
-      for (const { property, rule } of BREAKS_PROPERTY) {
-        await open('#lesson=election');
-        await page.getByRole('button', { name: EN.ui.sound }).click();
-        await page.getByText(EN.properties[property]).waitFor();
-        await expectVisible('figure-3', 'h1', '.say');
-        await page.getByRole('button', { name: EN.broken[rule] }).click();
-        await expectVisible(rule, '.verdict .broken', '.server .body');
-        expect(await page.textContent('.verdict')).toContain(property);
-      }
-    });
-
-    test('shows the verdict on a log', async () => {
-      await open('#lesson=own');
-      await expectVisible('own', '.say', '.verdict .broken');
-    });
-
-    test("captions the lab's run, and zooms to its last message", async () => {
-      await open('?lab#lesson=own');
-      await expectVisible('lab', '.tool .broken', '.say');
-      expect(await page.textContent('h1')).toBe('Your run in the lab');
-      const slant = await page
-        .locator('.lanes .line line:not(.ahead)')
-        .evaluateAll(lines =>
-          lines.map(line => +line.getAttribute('x2')! - +line.getAttribute('x1')!),
+      test.each(LESSONS)('shows the text and the verdict at each stop of $id', async lesson => {
+        const { id, scenes } = lesson;
+        await open(`#lesson=${id}`);
+        await expectVisible(`${id}-start`, 'h1', '.say', '.holds');
+        const { stops, hidden, verdicts } = await page.evaluate<Record<string, unknown[]>>(
+          readLesson(scenes.length),
         );
-      expect(Math.max(...slant)).toBeGreaterThan(30);
-      await page.evaluate(`location.hash = 'lesson=election'`);
-      await page.getByRole('heading', { name: 'The first election' }).waitFor();
-    });
-  });
+        await screenshot(`${id}-end`);
+        expect({ stops, hidden }).toEqual({ stops: scenes.map((_, i) => i + 1), hidden: [] });
+        if (lesson.settings?.broken !== undefined) expect(verdicts).not.toEqual([]);
+      });
+
+      test('shows the verdict on a rule from the end of the list', async () => {
+        await open('#lesson=break');
+        await expectVisible('rule-list', '.tool details:first-of-type .answers :first-child');
+        await page.getByText(EN.brokenGroups.members).click();
+        await page.getByRole('button', { name: EN.broken['learners-counted'] }).click();
+        await expectVisible(
+          'broken-rule',
+          '.taken-out',
+          '.verdict .broken',
+          '.server .body',
+          '.logs table',
+        );
+      });
+
+      test('explains Figure 3, and shows a run that breaks each property', async () => {
+        for (const { property, rule } of BREAKS_PROPERTY) {
+          await open('#lesson=election');
+          await page.getByRole('button', { name: EN.ui.sound }).click();
+          await page.getByText(EN.properties[property]).waitFor();
+          await expectVisible('figure-3', 'h1', '.say');
+          await page.getByRole('button', { name: EN.broken[rule] }).click();
+          await expectVisible(rule, '.verdict .broken', '.server .body');
+          expect(await page.textContent('.verdict')).toContain(property);
+        }
+      });
+
+      test('shows the verdict on a log', async () => {
+        await open('#lesson=own');
+        await expectVisible('own', '.say', '.verdict .broken');
+      });
+
+      test("captions the lab's run, and zooms to its last message", async () => {
+        await open('?lab#lesson=own');
+        await expectVisible('lab', '.tool .broken', '.say');
+        expect(await page.textContent('h1')).toBe('Your run in the lab');
+        const slant = await page
+          .locator('.lanes .line line:not(.ahead)')
+          .evaluateAll(lines =>
+            lines.map(line => +line.getAttribute('x2')! - +line.getAttribute('x1')!),
+          );
+        expect(Math.max(...slant)).toBeGreaterThan(30);
+        await page.evaluate(`location.hash = 'lesson=election'`);
+        await page.getByRole('heading', { name: 'The first election' }).waitFor();
+      });
+    },
+  );
 
   test('the sandbox keeps each timing that was chosen, also in its link', async () => {
     await open('#lesson=sandbox');

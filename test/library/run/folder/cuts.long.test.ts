@@ -288,17 +288,19 @@ describe.runIf(process.platform === 'linux')(
       expect(await verdictOf({ seed: 200 + seed, parent: '/dev/shm' })).toBe('right');
     });
 
-    test.for(others)(
-      'are so on overlayfs, whose leases miss maps: seed %i',
-      async (seed, { skip }) => {
-        const parent = mountOverlay() ?? skip();
-        expect(await verdictOf({ seed: 300 + seed, parent })).toBe('right');
-      },
-    );
+    if (IS_PROOF)
+      test.for(others)(
+        'are so on overlayfs, whose leases miss maps: seed %i',
+        async (seed, { skip }) => {
+          const parent = mountOverlay() ?? skip();
+          expect(await verdictOf({ seed: 300 + seed, parent })).toBe('right');
+        },
+      );
 
-    test('are so on a system without events, apart from writes through maps', async () => {
-      expect(await verdictOf({ seed: 100, hasEvents: false, floods: 0 })).toBe('right');
-    });
+    if (IS_PROOF)
+      test('are so on a system without events, apart from writes through maps', async () => {
+        expect(await verdictOf({ seed: 100, hasEvents: false, floods: 0 })).toBe('right');
+      });
 
     test('come too late unless the gate reads the events (rule 22)', async () => {
       const { get } = Object.getOwnPropertyDescriptor(FolderReader.prototype, 'hasChanges')!;

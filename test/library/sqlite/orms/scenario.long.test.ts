@@ -29,8 +29,8 @@ const TITLES = 'SELECT title FROM posts ORDER BY id';
 const WAIT_MS = 60_000;
 /** The steps of the web guide are the same for each ORM. */
 const IN_WEB_GUIDE = sampledInCi(WEB_ORMS, (_, i) => i === 0);
-/** One ORM for each driver: libSQL's client, Prisma's adapter, and sqlite3. The failures below run with all six. */
-const ON_THREE = sampledInCi(ORMS, ({ name }) => ['Drizzle', 'Prisma', 'Knex'].includes(name));
+/** The failures below run with all six. */
+const ON_THREE = sampledInCi(ORMS, ({ name }) => name === 'Drizzle');
 
 interface Seen {
   readonly acknowledged: string[];

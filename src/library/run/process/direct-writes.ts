@@ -1,10 +1,10 @@
-// Rule 24: finds the files to which a direct write may be under way. With Linux's AIO, such a write changes the file's time when it
+// Rule 24: finds the files to which a direct write may be in progress. With Linux's AIO, such a write changes the file's time when it
 // is submitted, and makes no event when it lands. No call waits for it, so a reading in between has the old bytes.
 
 import * as fs from 'node:fs';
 import { directFilesOf } from './open-files.ts';
 
-/** Whether a write that was submitted to the file before `timeMs` may still be under way. */
+/** Whether a write that was submitted to the file before `timeMs` may still be in progress. */
 export type DirectCheck = (inode: bigint, timeMs: number) => boolean;
 
 export function directCheckOf(processes: () => readonly number[]): DirectCheck {

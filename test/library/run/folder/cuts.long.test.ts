@@ -129,7 +129,7 @@ class Writer {
     return step >= 0;
   }
 
-  /** Many steps change nothing, and a writer that runs ahead can return to an earlier state. Its next step may be under way. */
+  /** Many steps change nothing, and a writer that runs ahead can return to an earlier state. Its next step may be in progress. */
   hasReached(step: number): boolean {
     const next = this.#states.indexOf(this.#states[this.replicated]!, step);
     return this.replicated >= step || (next >= 0 && next <= Math.min(this.done + 1, this.#wanted));

@@ -114,7 +114,7 @@ export function shapeOf({ columns, unique, primary }: Layout, rows: readonly Row
     for (const row of sample) (seen.has(row[position]!) ? shared : seen).add(row[position]!);
     const isUnique = unique.includes(column);
     const mostlyDiffers = 2 * seen.difference(shared).size > sample.length;
-    // A new row gets the next number, whoever had it before.
+    // A primary key identifies no row here, because a new row can get the number of a deleted one.
     if (primary.includes(column) || !(isUnique || mostlyDiffers)) return [];
     return { position, shared, isConclusive: isUnique || sample.length >= CONCLUSIVE_ROWS_MIN };
   });

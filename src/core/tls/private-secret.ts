@@ -5,7 +5,7 @@
 import { createHmac, randomBytes, randomUUID, timingSafeEqual } from 'node:crypto';
 import * as fs from 'node:fs';
 import { homedir, userInfo } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { invalid } from '../base/check-options.ts';
 import { messageOf } from '../base/errors.ts';
 import { hasCode } from '../base/files.ts';
@@ -47,6 +47,14 @@ export function findPrivateSecrets(files: readonly string[] = privateFiles()): B
       return [];
     }
   });
+}
+
+/**
+ * Gives up the places in a folder whose files others get, as the home may be under `kontiki run`. Call it before the first use.
+ * @param isShared Gets the directory of a copy.
+ */
+export function avoidForPrivateSecrets(isShared: (directory: string) => boolean): void {
+  places = privateFiles().filter(file => !isShared(dirname(file)));
 }
 
 /** Shows that its maker has `key`, and is of no use for another statement. */

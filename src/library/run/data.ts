@@ -4,6 +4,8 @@ import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { invalid } from '../../core/base/check-options.ts';
 import type { Log } from '../../core/base/log.ts';
+import { isInside } from '../../core/base/system-path.ts';
+import { avoidForPrivateSecrets } from '../../core/tls/private-secret.ts';
 import { hostOf, isLoopback } from '../../core/transport/address.ts';
 import { LOOPBACK_MACHINE } from './decisions/folder-paths.ts';
 import type { Place } from './decisions/roster.ts';
@@ -69,6 +71,7 @@ export function dataTaker(settings: DataSettings, context: DataContext): DataTak
   }
   const apart = { "the node's data": context.dataDir, 'the backups': backupDirectory };
   const layout = layoutOf(settings, apart);
+  avoidForPrivateSecrets(directory => isInside(targetOf(resolve(directory)), layout.path));
   const paths = { path: layout.path, hasDir: true, databases: layout.databases, dataDir };
   return { paths, take: () => findEarlierFolder(paths) ?? takeFolder(layout, log) };
 }

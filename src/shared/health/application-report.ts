@@ -7,7 +7,6 @@ import {
   type Traffic,
 } from '../../core/base/launcher-status.ts';
 import type { ReceivedStatus } from '../../core/base/member-status.ts';
-import { shellWord } from '../../core/base/shell-word.ts';
 import type {
   ApplicationFacts,
   ApplicationNode,
@@ -16,6 +15,7 @@ import type {
 } from './application.ts';
 import { makeProblem, type ProblemContext } from './problems.ts';
 import type { Problem } from './report.ts';
+import { slowFileStep } from './slow-file.ts';
 
 export interface LauncherMember {
   readonly id: number;
@@ -135,7 +135,7 @@ export function applicationProblems(
   const slowing = traffic.paths
     .filter(({ batches }) => batches >= SLOWING_BATCHES_MIN && 2 * batches > traffic.batches)
     .map(({ path, batches }) => {
-      const detail = `It was in ${batches} of the last minute's ${Math.max(batches, traffic.batches)} batches. If the file may be lost, the flag --ignore ${shellWord(path)} leaves it out.`;
+      const detail = `It was in ${batches} of the last minute's ${Math.max(batches, traffic.batches)} batches. ${slowFileStep(path)}`;
       return makeProblem(context, 'FILE_SLOWS_ANSWERS', { subject: path, detail });
     });
   if (onlyOn === false) return slowing;

@@ -23,6 +23,12 @@ test.each<[Partial<FolderSettings>, string]>([
   [{ ignored: ['tmp/*', '!tmp/keep'] }, 'no exceptions'],
   [{ ignored: ['cache,sessions'] }, 'Repeat the flag'],
   [{ ignored: ['/no-logs'] }, "write --ignore 'no-logs'"],
+  [{ ignored: ['/tmp'] }, "write --ignore 'tmp'. For the absolute path, write --ignore '//tmp'"],
+  [{ ignored: ['/tmp/*'] }, "write --ignore 'tmp/*'"],
+  [{ ignored: ['["cache"]'] }, `write --ignore './["cache"]'`],
+  [{ ignored: ['["cache", "logs"]'] }, 'without brackets'],
+  [{ ignored: ['[cache'] }, 'without brackets'],
+  [{ ignored: ["'cache'"] }, 'or quotes'],
   [{ ignored: ['../cache.db'] }, 'an absolute path'],
   [{ dir: '/dev' }, 'is a mount point'],
 ])('rule 28: refuses %j', (given, text) => {
@@ -40,10 +46,26 @@ test.each([
   ['*.log', ['a.log', '.a.log'], ['uploads/a.log']],
   ['**/*.{log,tmp}', ['a.log', 'b/ä.tmp'], ['a.logs']],
   ['cache.db', ['cache.db-wal', 'cache.db-journal'], ['cache.db2']],
+  ['*.db-wal', [], ['a.db-wal', 'a.db']],
+  ['*.db-*', ['a.db-old'], ['a.db-wal', 'a.db-shm', 'a.db-journal', 'a.db-mj0A1B2C9D3']],
+  ['**/*.{log,wal}', ['db/20270110.log', 'db/LOG.log'], ['db/000004.log', 'a.duckdb.wal']],
+  ['cache', ['cache/000004.log', 'cache/a.db-wal', 'cache/a.duckdb.wal'], ['cache.wal']],
+  ['./[ab]', ['a/x'], ['ab']],
+  ['[0-9]', ['1/x'], ['a']],
+  ['[Ll]ogs', ['Logs/x'], ['L']],
   ['bücher', ['bücher/a'], []],
 ])('--ignore %s', (pattern, ignored, kept) => {
   const { isIgnored } = layout({ ignored: [pattern] });
   expect([...ignored, ...kept].filter(path => isIgnored(pathOfText(path)))).toEqual(ignored);
+});
+
+test.each([
+  ['//tmp', '/tmp/a.db'],
+  ['//no-cache.db', '/no-cache.db-wal'],
+  ['/tmp/a-journal', '/tmp/a-journal'],
+])('--ignore %s confirms the loss of %s', (pattern, path) => {
+  const { mayBeLost, ignored } = layout({ ignored: [pattern] });
+  expect([mayBeLost(path), mayBeLost('/var/a.db'), ignored]).toEqual([true, false, []]);
 });
 
 test('rule 29: a launcher starts beside the folder of one that has not joined yet', () => {

@@ -1,17 +1,14 @@
 // Rule 28: checks --dir, --file and --ignore against each other and against the machine.
 
 import * as fs from 'node:fs';
-import { dirname, isAbsolute, normalize, relative, resolve } from 'node:path';
-import picomatch from 'picomatch';
+import { dirname, isAbsolute, relative, resolve } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
 import { isInside } from '../../../core/base/system-path.ts';
 import { type Path, pathOfText, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
 import { targetOf } from '../file/local-data.ts';
 import { statOf } from '../file/sqlite-files.ts';
+import { insideMatcher, outsideMatcher, patternOf } from './ignore-patterns.ts';
 import { systemMounts } from './mounts.ts';
-
-/** A database's WAL and journal are ignored with it. */
-const SIDE_FILE = /-(wal|shm|journal)$/;
 
 export interface FolderSettings {
   readonly dir: string;
@@ -60,7 +57,7 @@ export function layoutOf(
     ].flatMap(([one, root]) => (isInside(one!, root!) ? relative(root!, one!) : []))[0];
   const patterns = ignored.map(one => patternOf(one, dir, insideOf));
   const within = [...new Set(patterns.filter(one => !isAbsolute(one)))].sort();
-  const matches = matcherOf(within);
+  const matches = insideMatcher(within);
   const databases = files.map(file => {
     const inside = insideOf(file);
     if (!inside) throw invalid(`--file ${file} must be inside --dir ${dir}.`);
@@ -73,52 +70,12 @@ export function layoutOf(
     ignored: within,
     allowsStoredPath,
     isIgnored: one => within.length > 0 && one !== '' && matches(textOfPath(one)),
-    mayBeLost: matcherOf(patterns.filter(one => isAbsolute(one))),
+    mayBeLost: outsideMatcher(patterns.filter(one => isAbsolute(one))),
   };
 }
 
 export function pathIn(root: string, absolute: string): Path {
   return pathOfText(relative(root, absolute));
-}
-
-/** It is relative to the folder, unless it is beyond it. */
-function patternOf(
-  given: string,
-  dir: string,
-  insideOf: (path: string) => string | undefined,
-): string {
-  const pattern = normalize(given).replace(/(?<=.)\/$/, '');
-  const inside = isAbsolute(pattern) ? insideOf(pattern) : pattern;
-  if (given.startsWith('!'))
-    throw invalid(
-      `--ignore has no exceptions such as ${given}. List only the paths that may be lost.`,
-    );
-  if (given.replace(/\{[^{}]*\}/g, '').includes(','))
-    throw invalid(
-      `--ignore ${given} is one pattern. Repeat the flag for each, or write ? for a comma.`,
-    );
-  const [, top = ''] = pattern.split('/');
-  if (inside === undefined && !fs.existsSync(`/${top}`))
-    throw invalid(
-      `--ignore ${given} is an absolute path that does not exist. For a path in --dir, write --ignore '${pattern.slice(1)}'.`,
-    );
-  if (inside === undefined) return pattern;
-  if (/^[.*/]*$/.test(inside) && inside !== '.*')
-    throw invalid(
-      `--ignore ${given} would match the whole folder, so nothing would be replicated.`,
-    );
-  const meant = isAbsolute(pattern) ? undefined : insideOf(pattern);
-  if (pattern.startsWith('../') || meant !== undefined)
-    throw invalid(
-      `--ignore is relative to --dir ${dir}, so ${given} is ambiguous. ${meant ? `Write --ignore '${meant}', or` : 'Write'} an absolute path.`,
-    );
-  return inside;
-}
-
-function matcherOf(patterns: readonly string[]): (path: string) => boolean {
-  const all = patterns.flatMap(one => [one, `${one}/**`]);
-  const matches = picomatch(all, { dot: true });
-  return path => matches(path) || (SIDE_FILE.test(path) && matches(path.replace(SIDE_FILE, '')));
 }
 
 /** A succession renames the folder, and the launcher's own data lies beside it. */

@@ -65,7 +65,7 @@ export interface AdminCalls {
   /** One statement that only reads, on a SQLite state machine. */
   sql: { args: { sql: string }; answer: SqlRows };
   /** Only under `kontiki run`, and only with its token. `file` is a path on the node, and so is `previous`. */
-  replace: { args: { file: string }; answer: { previous: string | null } };
+  replace: { args: { file: string; force?: boolean }; answer: { previous: string | null } };
   /** Only under `kontiki run`. It answers once the application serves on that member. */
   'transfer-leader': { args: { member: string }; answer: MemberName & { hasMoved: boolean } };
 }

@@ -105,7 +105,7 @@ export const ADMIN_PARAMETERS: ParameterTable<AdminCalls> = {
   backup: {},
   repair: { keep: TEXT },
   sql: { sql: text(SQL_LENGTH_MAX) },
-  replace: { file: TEXT },
+  replace: { file: TEXT, force: optional(JSON_BOOLEAN) },
   'transfer-leader': { member: TEXT },
 };
 

@@ -1,6 +1,7 @@
 // `kontiki backup log` and `kontiki backup export`.
 
 import { systemClock } from '../../core/base/system-clock.ts';
+import { checkExpandedOrFound } from '../../core/base/system-unexpanded.ts';
 import { parseTime } from '../../core/base/time-text.ts';
 import { DateCheck } from '../../library/node/backups/dates.ts';
 import { type Range, rangesIn, statementsIn } from '../../library/node/backups/log/inspect.ts';
@@ -52,6 +53,7 @@ export function exportPoint(
   const { stdout, stderr } = this.process;
   const write = (text: string) => void stderr.write(`${text}\n`);
   return withStore(this, location, async (store, signal) => {
+    checkExpandedOrFound('FILE', file);
     await exportDatabase({ store, at, signal, logger: { info: write, warn: write } }, file);
     stdout.write(`wrote ${printable(file)}\n`);
     return ExitCode.OK;

@@ -23,6 +23,9 @@ test.each<[Partial<DataFlags>, string]>([
   [{ file: ['a', 'b'] }, 'Several files need --dir'],
   [{ file: ['a'], ignore: ['b'] }, '--ignore needs --dir'],
   [{ file: ['a'], allowStoredPath: true }, '--allow-stored-path needs --dir'],
+  [{ dir: '~/notes' }, '--dir ~/notes begins with ~'],
+  [{ file: ['$HOME/a.db'] }, '--file $HOME/a.db has a variable'],
+  [{ dir: 'a', ignore: ['$DIR/logs'] }, '--ignore $DIR/logs has a variable'],
   [{ dir: 'a', fileOnly: true }, 'Remove --file-only'],
   [{ dir: 'a', filesFrom: 'b' }, 'Remove --files-from'],
 ])('refuses %j', (flags, text) => {

@@ -1,5 +1,6 @@
 // The flags and variables of `kontiki run` that say what is replicated.
 
+import { checkExpanded } from '../../core/base/system-unexpanded.ts';
 import { plainValue, switchValue } from '../../core/base/variables.ts';
 import type { DataSettings } from '../../library/run/data.ts';
 import { MOVE_RECIPE } from '../../library/run/decisions/data-kind.ts';
@@ -24,6 +25,9 @@ export function dataSettingsOf(flags: DataFlags, env: Environment): DataSettings
     given ?? (variable(name) ?? '').split(SEPARATOR).map(plainValue).filter(Boolean);
   const dir = flags.dir ?? variable('KONTIKI_DIR');
   const [files, ignored] = [list(flags.file, 'KONTIKI_FILE'), list(flags.ignore, 'KONTIKI_IGNORE')];
+  if (dir !== undefined) checkExpanded('--dir', dir);
+  for (const file of files) checkExpanded('--file', file);
+  for (const pattern of ignored) checkExpanded('--ignore', pattern);
   if (flags.filesFrom !== undefined || variable('KONTIKI_FILES_FROM') !== undefined)
     throw usageError(
       `Remove --files-from and KONTIKI_FILES_FROM, because a running cluster can no longer gain a folder. If the cluster has its folder, keep --dir. Otherwise go back to --file-only and the earlier --file, and then move with a new cluster (${MOVE_RECIPE}).`,

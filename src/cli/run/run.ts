@@ -3,7 +3,8 @@
 import { constants } from 'node:os';
 import { looksLikeUrl } from '../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../core/base/errors.ts';
-import { plainValue } from '../../core/base/variables.ts';
+import { checkExpandedOrFound } from '../../core/base/system-unexpanded.ts';
+import { plainValue, wholeValue } from '../../core/base/variables.ts';
 import type { RunOptions } from '../../library/run/run.ts';
 import { runApplication } from '../../library/run/run.ts';
 import { UnusableState } from '../../library/run/state/run-state.ts';
@@ -78,7 +79,8 @@ export function run(this: CliContext, flags: RunFlags, ...command: string[]): Pr
   });
 }
 
-function settingsOf(
+/** Throws a usage error or INVALID_OPTION. */
+export function settingsOf(
   flags: RunFlags,
   env: Environment,
 ): Omit<RunOptions, 'command' | 'backups' | 'backupDirectory' | 'logger' | 'signal'> {
@@ -87,12 +89,14 @@ function settingsOf(
     throw usageError(`KONTIKI_SQL_TOKEN must have at least ${TOKEN_CHARS_MIN} characters.`, [
       'openssl rand -hex 32     makes one',
     ]);
+  const dataDir = flags.dataDir ?? variable(env, 'KONTIKI_DATA_DIR');
+  if (dataDir !== undefined) checkExpandedOrFound('--data-dir', dataDir);
   return {
     ...{ data: dataSettingsOf(flags, env), ready: flags.ready, sqlToken },
     ...{ startMs: flags.startTimeout, stopMs: flags.stopTimeout },
     name: variable(env, 'KONTIKI_NAME') ?? NAME,
-    dataDir: flags.dataDir ?? variable(env, 'KONTIKI_DATA_DIR'),
-    release: flags.release ?? variable(env, 'KONTIKI_RELEASE') ?? '',
+    dataDir,
+    release: flags.release ?? wholeValue(env['KONTIKI_RELEASE'] ?? ''),
     host: variable(env, 'HOST'),
     port: flags.port ?? parsedIn(env, 'PORT', parsePort) ?? PORT,
     adminPort: parsedIn(env, 'KONTIKI_ADMIN_PORT', parsePort),

@@ -31,3 +31,8 @@ test.each(['ETCD_NAME', 'ETCD_DATA_DIR', 'ETCD_INITIAL_CLUSTER_TOKEN', 'KONTIKI_
     expect(read(name, 'a # first')).toEqual({ text: 'a # first', warnings });
   },
 );
+
+test.each(['ETCD_DATA_DIR', 'ETCD_WAL_DIR', 'KONTIKI_BACKUP_DIR', 'KONTIKI_AUDIT_LOG'])(
+  '%s is refused with a ~ that no shell has expanded',
+  name => expect(() => read(name, '~/etcd')).toThrow(`${name} ~/etcd begins with ~`),
+);

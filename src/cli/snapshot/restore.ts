@@ -1,6 +1,7 @@
 // `kontiki snapshot restore`.
 
 import { systemHost } from '../../core/base/system-host.ts';
+import { checkExpandedOrFound } from '../../core/base/system-unexpanded.ts';
 import { type RestoreSettings, restoreSnapshot } from '../../etcd/server/backup/restore.ts';
 import { withSnapshot } from '../../etcd/server/backup/snapshot-file.ts';
 import {
@@ -29,8 +30,10 @@ export interface RestoreFlags extends CheckFlags {
 }
 
 export function restore(this: CliContext, flags: RestoreFlags, file: string): Promise<void> {
-  return reporting(this, () =>
-    runSnapshotTask(this, {
+  return reporting(this, () => {
+    checkExpandedOrFound('--data-dir', flags.dataDir ?? '');
+    checkExpandedOrFound('--wal-dir', flags.walDir ?? '');
+    return runSnapshotTask(this, {
       file,
       output: flags.output,
       done: 'restored',
@@ -38,8 +41,8 @@ export function restore(this: CliContext, flags: RestoreFlags, file: string): Pr
         withSnapshot(systemHost, file, snapshot =>
           restoreSnapshot(systemServerHost, snapshot, settingsOf(flags), pause),
         ),
-    }),
-  );
+    });
+  });
 }
 
 function settingsOf(flags: RestoreFlags): RestoreSettings {

@@ -1,10 +1,12 @@
 // The error report shown to users: what happened, whether a write took effect, which server was asked and what to do
 // next. Commands throw it as a CliError, and it is printed in one place.
 
+import { KontikiError } from '../../core/base/errors.ts';
 import { type CliContext, exitWith } from './context.ts';
 import { ExitCode } from './exit-codes.ts';
 import { fileFailure } from './file-failure.ts';
 import { styleFor } from './style.ts';
+import { printable } from './table.ts';
 
 /** `asked`, `why`, `next`: a label and its lines. */
 export type Detail = readonly [label: string, lines: readonly string[]];
@@ -51,7 +53,7 @@ export async function reporting(
   try {
     exitWith(context, await command());
   } catch (error) {
-    const report = error instanceof CliError ? error.report : fileReport(error);
+    const report = error instanceof CliError ? error.report : plainReport(error);
     if (report === null) throw error;
     const { stderr, env } = context.process;
     stderr.write(formatReport(report, styleFor(stderr, env).red));
@@ -59,7 +61,9 @@ export async function reporting(
   }
 }
 
-function fileReport(error: unknown): Report | null {
+function plainReport(error: unknown): Report | null {
+  if (error instanceof KontikiError && error.code === 'INVALID_OPTION')
+    return usageError(printable(error.text)).report;
   const failure = fileFailure(error);
   if (failure === null) return null;
   return { headline: failure.what, details: [['next', [failure.next]]], exitCode: ExitCode.FAILED };

@@ -10,6 +10,11 @@ export function plainValue(text: string): string {
   return quoted?.[2] ?? trimmed.replace(/(^|\s+)#.*/g, '').trim();
 }
 
+/** Removes only spaces and one pair of quotes around a value. It is for a name that must differ whenever the text does. */
+export function wholeValue(text: string): string {
+  return text.trim().replace(/^(["'])(.*)\1$/s, '$2');
+}
+
 /** The value of a variable that is on or off. Undefined if it is unset or empty. */
 export function switchValue(name: string, value: string | undefined): boolean | undefined {
   const text = plainValue(value ?? '');

@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import { wrongValue } from '../base/check-options.ts';
 import { systemHost } from '../base/system-host.ts';
+import { checkExpandedOrFound } from '../base/system-unexpanded.ts';
 import { MemoryDisk } from '../storage/memory/disk.ts';
 import { inspectDirectory } from '../storage/salvage/inspect.ts';
 import { DATABASE_DIR, openDamagedStore } from '../storage/set-aside.ts';
@@ -13,6 +14,7 @@ import type { StorageKind } from './kinds.ts';
 /** Stores the node's data in a directory of its own, which is created if absent and locked while the node runs. */
 export function fileStorage(dir: string): StorageKind {
   if (typeof dir !== 'string' || dir === '') throw wrongValue('dir', dir, "a directory's path");
+  checkExpandedOrFound('dir', dir);
   const storage = directoryStorage(systemHost, dir, () => new NodeDisk(dir));
   return { ...storage, recipe: dir, machineDirectory: resolve(dir, DATABASE_DIR) };
 }

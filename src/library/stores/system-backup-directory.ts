@@ -11,6 +11,7 @@ import { writeAtomically } from '../../core/base/durable-files.ts';
 import { KontikiError } from '../../core/base/errors.ts';
 import { hasCode } from '../../core/base/files.ts';
 import { systemHost } from '../../core/base/system-host.ts';
+import { checkExpandedOrFound } from '../../core/base/system-unexpanded.ts';
 import {
   prepareDirectory,
   readBackupDirectory,
@@ -83,6 +84,7 @@ export function backupDirectory(path: string): DirectoryStore {
     throw invalid(
       "backupDirectory() needs a directory's path, not a URL. For a bucket, use backupBucket() of kontiki/s3.",
     );
+  checkExpandedOrFound('the directory', path);
   const dir = resolve(path);
   const files = filesOf(dir);
   let hasLease = false;

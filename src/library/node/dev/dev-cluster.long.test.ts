@@ -297,6 +297,7 @@ describe('a node', () => {
     }
     await expect(createNode(undefined as never)).rejects.toThrow('options are an object with');
     expect(() => fileStorage(undefined as never)).toThrow("must be a directory's path");
+    expect(() => fileStorage('~/data')).toThrow('dir ~/data begins with ~');
     expect(() => tcpTransport({ secrets: 'x' } as never)).toThrow('Did you mean secret?');
     await expect(devCluster(1, { machine: new Counter() } as never)).rejects.toThrow(
       'machine must be a function that creates a state machine',

@@ -84,6 +84,7 @@ async function leader(skipCommands: number[] = []) {
     },
     log() {},
     failed() {},
+    segmentStored() {},
     async catchUp() {},
     async record(_key: string, name: string) {
       chain = name;

@@ -37,6 +37,14 @@ export interface WritableFile {
   close(): Promise<void>;
 }
 
+/** The attributes of a file or of an object in a bucket. */
+export interface FileStamp {
+  /** Differs after the file was replaced or written to. */
+  readonly version: string;
+  /** In milliseconds since 1970, by the clock of the file's server. */
+  readonly changedAt: number;
+}
+
 export interface Files {
   /** Makes a path absolute. */
   resolve(path: string): string;

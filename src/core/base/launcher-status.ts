@@ -83,6 +83,6 @@ export interface LauncherStatus {
   /** Also those of other nodes, so that they outlive a restart of the node that has failed. */
   readonly outputs: readonly FailureOutput[];
   readonly traffic: Traffic;
-  /** The time of the last segment of the continuous backup that this node knows of. */
+  /** The latest time that the continuous backup can restore, if this node checks the location. */
   readonly lastSegmentAt: number | null;
 }

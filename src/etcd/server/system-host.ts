@@ -1,5 +1,6 @@
 // The real machine of a server.
 
+import { fileStamp } from '../../core/base/system-file-stamp.ts';
 import { fileStorage } from '../../core/replica/system-storage.ts';
 import { systemCalendar } from '../../shared/coordination/system-calendar.ts';
 import { systemDatabaseHost } from '../kv/lmdb/system-host.ts';
@@ -16,6 +17,7 @@ export const systemServerHost: ServerHost = {
   peers: systemPeers,
   backups: {
     verify: verifyBackup,
+    stamp: fileStamp,
     readLineages,
     runCommand: runBackupCommand,
     calendar: systemCalendar,

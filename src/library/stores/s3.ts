@@ -116,6 +116,10 @@ function catalogOf(place: BucketPlace): Catalog {
     newestFirst: signal => newestFirst(new Bucket(place, signal)),
     refusal: signal => new Bucket(place, signal).refusal(),
     segments: signal => segmentFilesOf(place, signal),
+    stamps: signal => ({
+      list: (folder, after) => folderOf(place, folder, signal).stamps(after),
+      of: path => new Bucket(place, signal).stamp(path),
+    }),
     only: id => ({ load: async ({ signal }) => new Bucket(place, signal).read(id) }),
     async readRecords(signal) {
       const bucket = new Bucket(place, signal);
@@ -123,16 +127,19 @@ function catalogOf(place: BucketPlace): Catalog {
     },
     removeRecord: (cluster, signal) =>
       new Bucket(place, signal).remove(recordName(String(cluster))),
-    writeRecord(record) {
+    async writeRecord(record) {
       const { name, text } = recordFile(String(record.cluster), record);
-      return new Bucket(place).put(name, Buffer.from(text));
+      await new Bucket(place).put(name, Buffer.from(text));
     },
   };
 }
 
+function folderOf(place: BucketPlace, name: string, signal: AbortSignal): Bucket {
+  return new Bucket({ ...place, prefix: place.prefix + (name && `${name}/`) }, signal);
+}
+
 function segmentFilesOf(place: BucketPlace, signal: AbortSignal): SegmentFiles {
-  const folder = (chain: string) =>
-    new Bucket({ ...place, prefix: `${place.prefix}${chain}/` }, signal);
+  const folder = (chain: string) => folderOf(place, chain, signal);
   return {
     folders: () => new Bucket(place, signal).list('folders'),
     list: (chain, after) => folder(chain).pages('files', after),

@@ -48,7 +48,7 @@ import { hardLink } from './system-hard-links.ts';
 import { appendJournal, loadJournal, pruneJournal } from './system-journal-files.ts';
 import { loadLease, saveLease, subdirectory } from './system-lease-files.ts';
 import { sendMessage, takeMessages } from './system-message-files.ts';
-import { segmentFilesIn } from './system-segment-files.ts';
+import { segmentFilesIn, stampsIn } from './system-segment-files.ts';
 
 /** The backups and checkpoints of a directory. The methods can be called without options. */
 export interface BackupDirectory extends BackupStore {
@@ -115,6 +115,7 @@ export function backupDirectory(path: string): DirectoryStore {
     list: (_, chosen) => listBackups(files, chosen),
     newestFirst: () => newestFirst(files),
     segments: signal => segmentFilesIn(dir, signal),
+    stamps: () => stampsIn(dir),
     removeRecord: cluster => rm(join(dir, recordName(String(cluster))), { force: true }),
     only,
   });

@@ -9,13 +9,16 @@ import {
   CreateMultipartUploadCommand,
   DeleteObjectCommand,
   GetObjectCommand,
+  HeadObjectCommand,
   ListObjectsV2Command,
+  type ListObjectsV2Output,
   PutObjectCommand,
   type S3Client,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import { onAbort } from '../../core/base/abort.ts';
 import { messageOf } from '../../core/base/errors.ts';
+import type { FileStamp } from '../../core/base/files.ts';
 import { systemClock } from '../../core/base/system-clock.ts';
 import { BucketError } from '../node/backups/catalog.ts';
 import { HEADER_BYTES_MAX } from '../node/backups/format.ts';
@@ -38,6 +41,7 @@ const UPLOAD_BYTES_PER_SECOND_MIN = 16 * 1024;
 /** S3 may take several minutes to assemble the parts. */
 const COMPLETE_MS = 600_000;
 const ABORT_MS = 5000;
+const NOT_FOUND = 404;
 const RANGE_NOT_SATISFIABLE = 416;
 /** The service's codes for an object that is archived, or that this client may not read. */
 const REFUSALS = ['InvalidObjectState', 'AccessDenied'];
@@ -70,6 +74,31 @@ export class Bucket implements BackupFiles {
 
   /** @param after Only names that sort after this one are listed. */
   async *pages(kind: 'files' | 'folders', after?: string): AsyncGenerator<string[], void> {
+    const { length } = this.#place.prefix;
+    for await (const { Contents = [], CommonPrefixes = [] } of this.#listings(after)) {
+      yield kind === 'files'
+        ? Contents.map(({ Key = '' }) => Key.slice(length))
+        : CommonPrefixes.map(({ Prefix = '' }) => Prefix.slice(length, -1));
+    }
+  }
+
+  async *stamps(after: string): AsyncGenerator<[name: string, FileStamp], void> {
+    for await (const { Contents = [] } of this.#listings(after || undefined))
+      for (const one of Contents) yield [one.Key!.slice(this.#place.prefix.length), stampOf(one)];
+  }
+
+  stamp(name: string): Promise<FileStamp | null> {
+    const command = new HeadObjectCommand(this.#object(name));
+    return this.#request('read', name, options =>
+      this.#client
+        .send(command, options)
+        .then(stampOf, error =>
+          error?.$metadata?.httpStatusCode === NOT_FOUND ? null : Promise.reject(error),
+        ),
+    );
+  }
+
+  async *#listings(after: string | undefined): AsyncGenerator<ListObjectsV2Output, void> {
     const { bucket, prefix } = this.#place;
     const query = {
       Bucket: bucket,
@@ -80,11 +109,7 @@ export class Bucket implements BackupFiles {
     let token: string | undefined;
     do {
       const input = { ...query, ContinuationToken: token };
-      const {
-        next,
-        Contents = [],
-        CommonPrefixes = [],
-      } = await this.#request('list', '', async options => {
+      const { next, ...listing } = await this.#request('list', '', async options => {
         const page = await this.#client.send(new ListObjectsV2Command(input), options);
         const next = page.IsTruncated ? page.NextContinuationToken : undefined;
         // The client reads any empty or foreign answer with status 200 as a list without objects.
@@ -92,9 +117,7 @@ export class Bucket implements BackupFiles {
           throw new Error('the answer is no complete list of objects. Check the endpoint');
         return { ...page, next };
       });
-      yield kind === 'files'
-        ? Contents.map(({ Key = '' }) => Key.slice(prefix.length))
-        : CommonPrefixes.map(({ Prefix = '' }) => Prefix.slice(prefix.length, -1));
+      yield listing;
       token = next;
     } while (token !== undefined);
   }
@@ -154,14 +177,16 @@ export class Bucket implements BackupFiles {
     await this.#request('delete', name, options => this.#client.send(command, options));
   }
 
-  async put(name: string, content: Uint8Array): Promise<void> {
+  /** Resolves to the version of the object's stamp. */
+  async put(name: string, content: Uint8Array): Promise<string> {
     const command = new PutObjectCommand({ ...this.#object(name), Body: content });
-    await this.#request(
+    const answer = await this.#request(
       'write',
       name,
       options => this.#client.send(command, options),
       uploadMs(content),
     );
+    return stampOf(answer).version;
   }
 
   /** Holds one part in memory. The object appears only if `content` ends without an error. */
@@ -173,7 +198,8 @@ export class Bucket implements BackupFiles {
     let uploadId: string | undefined;
     try {
       for await (const part of partsOf(content)) {
-        if (parts.length === 0 && part.length < PART_BYTES) return await this.put(name, part);
+        if (parts.length === 0 && part.length < PART_BYTES)
+          return void (await this.put(name, part));
         if (parts.length === PARTS_MAX)
           throw new Error(`a backup in a bucket may have at most ${PARTS_MAX * PART_BYTES} bytes`);
         uploadId ??= (
@@ -233,6 +259,15 @@ export class Bucket implements BackupFiles {
       forget();
     }
   }
+}
+
+/** Some services quote the tag only in a header. */
+function stampOf(object: {
+  ETag?: string | undefined;
+  LastModified?: Date | undefined;
+}): FileStamp {
+  const { ETag = '', LastModified } = object;
+  return { version: ETag.replaceAll('"', ''), changedAt: LastModified?.getTime() ?? 0 };
 }
 
 function uploadMs({ length }: Uint8Array): number {

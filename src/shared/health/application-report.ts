@@ -1,11 +1,6 @@
 // Joins the replicated facts of `kontiki run` with the statuses of its nodes, and finds the application's problems. Pure.
 
-import {
-  type LauncherStatus,
-  NO_REQUESTS,
-  type RequestCounts,
-  type Traffic,
-} from '../../core/base/launcher-status.ts';
+import { NO_REQUESTS, type RequestCounts, type Traffic } from '../../core/base/launcher-status.ts';
 import type { ReceivedStatus } from '../../core/base/member-status.ts';
 import type {
   ApplicationFacts,
@@ -30,6 +25,7 @@ export interface ClusterView {
   /** Without a leader no answer leaves, and the replicated facts no longer change. */
   readonly hasLeader: boolean;
   readonly lastBackupAt: number | null;
+  readonly lastSegmentAt: number | null;
   readonly now: number;
   formatId(id: number): string;
 }
@@ -63,7 +59,7 @@ export function applicationStatus(facts: ApplicationFacts, view: ClusterView): A
       const found = outputs.find(({ node, at }) => node === failure.node && at === failure.at);
       return { ...failure, output: found?.lines ?? null };
     }),
-    backups: hasBackups ? { restorableAt: restorableAt(known, view.lastBackupAt) } : null,
+    backups: hasBackups ? { restorableAt: restorableAt(view) } : null,
     traffic: trafficOf(members.flatMap(({ recent }) => recent?.status.launcher?.traffic ?? [])),
   };
 }
@@ -107,8 +103,8 @@ function nodeOf(
 }
 
 /** Segments can't be restored without a full backup. */
-function restorableAt(known: readonly LauncherStatus[], fullAt: number | null): number | null {
-  return fullAt && Math.max(fullAt, ...known.map(({ lastSegmentAt }) => lastSegmentAt ?? 0));
+function restorableAt({ lastBackupAt, lastSegmentAt }: ClusterView): number | null {
+  return lastBackupAt && Math.max(lastBackupAt, lastSegmentAt ?? 0);
 }
 
 function trafficOf(all: readonly Traffic[]): Traffic {

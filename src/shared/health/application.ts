@@ -18,7 +18,7 @@ export interface ApplicationStatus {
   readonly failures: readonly (ReleaseFailure & { readonly output: readonly string[] | null })[];
   /** Null if no node has a backup location. */
   readonly backups: {
-    /** The latest time that can be restored; null before the first backup. */
+    /** The latest time that can be restored; null before the first backup, and while the location lacks it or can't be read. */
     readonly restorableAt: number | null;
   } | null;
   /** Of all nodes that answer. */

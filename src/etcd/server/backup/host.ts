@@ -1,5 +1,6 @@
 // The parts of the machine that backups and restores use.
 
+import type { FileStamp } from '../../../core/base/files.ts';
 import type { StorageKind } from '../../../core/replica/kinds.ts';
 import type { Calendar } from '../../../shared/coordination/schedules/calendar.ts';
 import type { DatabaseHost } from '../../kv/lmdb/open.ts';
@@ -17,6 +18,8 @@ export interface DataHost extends MemberHost, DatabaseHost {
 /** The backup volume may hang, so none of these blocks the event loop. */
 export interface BackupHost {
   verify(path: string, task: Task): Promise<void>;
+  /** Null for a missing file. Without it, nothing checks that the last backup stays as it was written. */
+  stamp?(path: string): Promise<FileStamp | null>;
   readLineages(paths: readonly string[], signal: AbortSignal): Promise<LineageResult[]>;
   runCommand(
     command: { readonly command: string; readonly timeoutMs: number },

@@ -16,9 +16,12 @@ import { LocalProblems, manualAlarms } from './local-problems.ts';
 const PROCESS_FACTS_MS = 2000;
 const WRITE_PATHS = [methods.kv.put, methods.kv.deleteRange, methods.kv.txn].map(m => m.path);
 
-export function startMonitor(member: Member, backupFailure: () => string | null): ClusterMonitor {
+/** Null if the member makes no backups. */
+type Backups = () => { readonly failure: string | null; readonly isDisproved: boolean } | null;
+
+export function startMonitor(member: Member, backups: Backups): ClusterMonitor {
   const { host, config, statuses, kv, size, logger } = member;
-  const problems = new LocalProblems(member, backupFailure);
+  const problems = new LocalProblems(member, () => backups()?.failure ?? null);
   let measured = { at: Number.NEGATIVE_INFINITY, facts: host.processFacts() };
   const recentFacts = () => {
     const at = host.clock.now();
@@ -30,7 +33,7 @@ export function startMonitor(member: Member, backupFailure: () => string | null)
     name: config.name,
     diskBytes: kv.isClosed ? null : size.get().inUseBytes,
     diskLimitBytes: config.quotaBackendBytes,
-    lastBackupAt: member.backupRecord().last?.time ?? null,
+    lastBackupAt: backups()?.isDisproved ? null : (member.backupRecord().last?.time ?? null),
     problems: problems.list(report),
   }));
   return new ClusterMonitor({

@@ -94,7 +94,7 @@ async function serve(
   frontend: Frontend,
 ): Promise<ServerParts> {
   let backups: BackupScheduler | null = null;
-  const monitor = startMonitor(member, () => backups?.failure ?? null);
+  const monitor = startMonitor(member, () => backups);
   const services = createServices(member, monitor);
   member.gate.accounts.onChange = () => queueMicrotask(() => services.watch.checkRights());
   const served = { member, services, monitor, backupMetrics: () => backups?.metricsText() ?? '' };

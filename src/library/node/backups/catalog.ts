@@ -1,6 +1,7 @@
 // Lists and reads the backups of a store. A directory or bucket has a catalog of all its files and lineage records. A
 // user's store shows only its newest backup, whose lineage then also serves as the record.
 
+import type { FileStamp } from '../../../core/base/files.ts';
 import type { StoredBackup } from '../../../core/members/start/choose-backup.ts';
 import type { LineageRecords } from '../../../core/replica/backup-location.ts';
 import { type BackupBytes, type BackupHeader, BackupReader, type ScheduleStamp } from './format.ts';
@@ -32,11 +33,18 @@ export interface SegmentFiles {
   /** Pages of the names that sort after `after`, in order. A missing folder has none. */
   list(chain: string, after: string): AsyncIterable<string[]>;
   read(chain: string, name: string): Promise<Uint8Array>;
-  /** The file appears whole or not at all. */
-  write(chain: string, name: string, bytes: Uint8Array): Promise<void>;
+  /** The file appears whole or not at all. Resolves to the version of its stamp, if that is known. */
+  write(chain: string, name: string, bytes: Uint8Array): Promise<string | undefined>;
   remove(chain: string, name: string): Promise<void>;
   /** Called once the segments of the chain are removed. */
   removeFolder(chain: string): Promise<void>;
+}
+
+export interface FileStamps {
+  /** The files of a chain, or with '' those beside the chains, whose names sort after `after`. A missing chain has none. */
+  list(folder: string, after: string): AsyncIterable<readonly [name: string, FileStamp]>;
+  /** Null for a missing file. */
+  of(path: string): Promise<FileStamp | null>;
 }
 
 export interface Catalog extends LineageRecords {
@@ -44,6 +52,8 @@ export interface Catalog extends LineageRecords {
   /** Reads only as many headers as the caller takes. */
   newestFirst(signal: AbortSignal): AsyncIterable<CatalogBackup>;
   segments(signal: AbortSignal): SegmentFiles;
+  /** Without it, nothing checks that the files stay as they were written. */
+  stamps?(signal: AbortSignal): FileStamps;
   removeRecord(cluster: number, signal: AbortSignal): Promise<void>;
   /** A store whose load() returns this backup. */
   only(id: string): Pick<BackupStore, 'load'>;

@@ -19,6 +19,7 @@ import type { ScheduleStamp } from './format.ts';
 import type { LogUploader } from './log/uploader.ts';
 import { BACKUP_TIMEOUT_MS, type Backup, type BackupSettings } from './options.ts';
 import { Pruner, type PrunerHost } from './pruner.ts';
+import type { RestoreCheck } from './restore-check.ts';
 import { saveToStore } from './save.ts';
 import { pruneWarning } from './store-calls.ts';
 
@@ -28,6 +29,7 @@ const BACKED_UP_CLUSTER = 'cluster';
 export interface TimedBackupsHost extends PrunerHost {
   readonly maps: Pick<MapTable, 'get'>;
   readonly log: Log;
+  readonly check: RestoreCheck;
   isLeader(): boolean;
   /** Resolves once the local state has everything that was committed. */
   catchUp(): Promise<unknown>;
@@ -44,7 +46,7 @@ export interface BackupCounts {
   /** Seconds since 1970; 0 before the first timed backup. */
   readonly lastBackupTime: number;
   readonly backupOverdueSeconds: number;
-  /** Seconds since 1970; 0 before this node has stored or found a segment. */
+  /** Seconds since 1970; 0 unless this node has confirmed a time of the continuous backup. */
   readonly lastSegmentTime: number;
 }
 
@@ -85,7 +87,7 @@ export class TimedBackups {
       backupsFailed: this.#failures.count,
       lastBackupTime: this.#last / 1000,
       backupOverdueSeconds: Math.floor(this.#overdueMs / 1000),
-      lastSegmentTime: (this.#host.uploader()?.lastSegmentAt ?? 0) / 1000,
+      lastSegmentTime: this.#host.uploader() === null ? 0 : this.#host.check.restorableAt / 1000,
     };
   }
 
@@ -95,7 +97,13 @@ export class TimedBackups {
     const since =
       last === 0 ? 'none was made yet' : `the last one is from ${new Date(last).toISOString()}`;
     const detail = failure || (this.#overdueMs > 0 && `a timed backup is overdue: ${since}`);
-    return { lastBackupAt: last || null, problems: localProblem('BACKUP_FAILING', detail) };
+    const lastBackupAt = last === 0 || this.#host.check.hasDoubt ? null : last;
+    return { lastBackupAt, problems: localProblem('BACKUP_FAILING', detail) };
+  }
+
+  /** The date of the newest backup that a leader has made by itself, even if the location has lost it; 0 if there is none. */
+  get lastMadeAt(): number {
+    return this.#last;
   }
 
   begin(): void {
@@ -135,7 +143,7 @@ export class TimedBackups {
   }
 
   get #isWanted(): boolean {
-    if (this.#host.uploader()?.needsBackup) return true;
+    if (this.#host.uploader()?.needsBackup || this.#host.check.needsBackup) return true;
     if (this.#ownLast === 0 && this.#lacksFirstBackup) return true;
     return this.#isScheduled;
   }
@@ -184,6 +192,7 @@ export class TimedBackups {
     this.#saved += 1;
     this.#failures.succeeded();
     this.#ownLast = backup.createdAt.getTime();
+    host.check.backupSaved();
     host.log('info', `saved a backup at index ${backup.index}`);
     // Without the record, the next leader only makes its first backup early.
     await host.record(LAST_BACKUP.key, this.#ownLast).catch(() => {});

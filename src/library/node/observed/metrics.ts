@@ -44,7 +44,7 @@ export const METRICS = {
   lastSegmentTime: [
     'gauge',
     'last_segment_timestamp_seconds',
-    'The time of the last segment of the continuous backup that this node has stored or found, in seconds since 1970; 0 if none is known. Take the highest of all nodes.',
+    'The latest time that the continuous backup can restore, in seconds since 1970; 0 if none is confirmed. The leader checks it, so take the highest of all nodes.',
   ],
   lastBackupTime: [
     'gauge',

@@ -8,9 +8,11 @@ import { AccessCheck } from '../backups/access-check.ts';
 import type { ScheduleStamp } from '../backups/format.ts';
 import { LocationWatch } from '../backups/location-watch.ts';
 import { OwnHistory } from '../backups/log/own-history.ts';
+import type { OnStored } from '../backups/log/segment-writer.ts';
 import { LogUploader } from '../backups/log/uploader.ts';
 import type { Backup, BackupCallOptions, BackupSettings } from '../backups/options.ts';
 import { closeAndRecord } from '../backups/orderly-stop.ts';
+import { RestoreCheck } from '../backups/restore-check.ts';
 import { saveExtraBackup } from '../backups/save.ts';
 import { takeBackup } from '../backups/take-backup.ts';
 import { TimedBackups } from '../backups/timed-backups.ts';
@@ -36,6 +38,7 @@ export class Backups implements NodePart {
   lastWrites: Promise<void> | undefined;
   readonly #uploader: LogUploader | undefined;
   readonly #locationWatch: LocationWatch | undefined;
+  readonly #restoreCheck: RestoreCheck | undefined;
   readonly #inputs: Inputs;
 
   constructor(inputs: Inputs) {
@@ -46,25 +49,28 @@ export class Backups implements NodePart {
       ...inputs,
       maps: machine.maps,
       isLeader: () => replica.driver.isLeader,
+      hasLeader: () => replica.driver.leader !== 0,
       lineage: () => replica.membership.lineage,
       catchUp: () => access.read(() => null),
       record: (key: string, value: number | string) => access.map(LAST_BACKUP.map).set(key, value),
       backup: (stamp: ScheduleStamp) => this.take({}, stamp),
       own: () => new OwnHistory(machine, replica),
       uploader: () => this.#uploader ?? null,
-      lastBackupAt: () => this.timed?.status.lastBackupAt ?? 0,
+      lastBackupAt: () => this.timed?.lastMadeAt ?? 0,
       hasRival: () => !!replica.report().problems?.some(one => one.name === 'TWO_CLUSTERS'),
     };
-    if (dueTimes) this.timed = new TimedBackups(host, settings, dueTimes);
+    const check = new RestoreCheck(host, settings);
+    const segmentStored: OnStored = (...stored) => check.segmentStored(...stored);
+    this.#restoreCheck = check;
+    if (dueTimes) this.timed = new TimedBackups({ ...host, check }, settings, dueTimes);
     if (settings.continuous === true && settings.rehearsal !== true)
-      this.#uploader = new LogUploader(host, settings);
+      this.#uploader = new LogUploader({ ...host, segmentStored }, settings);
     this.#locationWatch = new LocationWatch(host, settings);
     this.accessCheck = new AccessCheck(inputs.clock, settings, inputs.failed);
   }
 
   begin(): void {
-    for (const one of [this.timed, this.#uploader, this.#locationWatch, this.accessCheck])
-      one?.begin();
+    for (const one of [this.timed, this.#uploader, ...this.#checks]) one?.begin();
   }
 
   applied(): void {
@@ -73,16 +79,19 @@ export class Backups implements NodePart {
 
   stop(): void {
     this.#uploader?.replicaStopped();
-    for (const one of [this.#locationWatch, this.accessCheck, this.timed]) one?.stop();
+    for (const one of [...this.#checks, this.timed]) one?.stop();
   }
 
   kill(): void {
-    for (const one of [this.timed, this.#uploader, this.#locationWatch, this.accessCheck])
-      one?.stop();
+    for (const one of [this.timed, this.#uploader, ...this.#checks]) one?.stop();
+  }
+
+  get #checks(): (AccessCheck | RestoreCheck | LocationWatch | undefined)[] {
+    return [this.accessCheck, this.#restoreCheck, this.#locationWatch];
   }
 
   get problems(): LocalProblem[] {
-    return [this.timed?.status, this.#uploader, this.accessCheck, this.#locationWatch]
+    return [this.timed?.status, this.#uploader, ...this.#checks]
       .flatMap(one => one?.problems ?? [])
       .filter(({ name }, i, all) => all.findIndex(one => one.name === name) === i);
   }

@@ -48,8 +48,9 @@ export class BackedUpCluster extends DatabaseCluster {
       write: async (...segment) => {
         const { uploads } = this;
         if (uploads === 'hang') await new Promise(() => {});
-        if (uploads !== 'fail') await segments(signal).write(...segment);
+        const version = uploads === 'fail' ? undefined : await segments(signal).write(...segment);
         if (uploads !== 'work') throw new Error('the store is down');
+        return version;
       },
     });
   }

@@ -61,8 +61,8 @@ export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup
     );
   }
   // An attempt that crashed, or whose command failed, has left the file for this scheduled time.
-  const existing =
-    last && !isRolledBack && last.time <= now && times(last.time) > now ? last : null;
+  const isCurrent = last && !isRolledBack && last.time <= now && times(last.time) > now;
+  const existing = isCurrent && (await isIntact(job, last, task)) ? last : null;
   const file =
     existing ?? (await writeStore(job, { time: now - (now % 1000), cluster }, own, task));
   if (command !== null) await host.backups.runCommand({ command, timeoutMs }, file, task);
@@ -72,6 +72,15 @@ export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup
     revision: file.revision,
     cluster: member.membership.cluster,
   };
+}
+
+/** The check of the last backup may have found this very file damaged. */
+async function isIntact({ host }: BackupJob, { path }: BackupFile, task: Task): Promise<boolean> {
+  if (host.backups.stamp === undefined) return true;
+  return host.backups.verify(path, task).then(
+    () => true,
+    () => false,
+  );
 }
 
 async function writeStore(

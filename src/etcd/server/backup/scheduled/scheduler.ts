@@ -13,6 +13,7 @@ import { type BackupRecord, encodeBackupRecord } from '../../formats/backup-reco
 import type { Member } from '../../member/member.ts';
 import { MEMBER_TAG } from '../../member/members.ts';
 import type { DataHost } from '../host.ts';
+import { BackupFileCheck } from './file-check.ts';
 import { type BackupJob, makeBackup } from './make-backup.ts';
 import { BackupPolicy, CLAIM_EXPIRY_MS, type Clocks, type Role } from './policy.ts';
 import { backupTimes } from './times.ts';
@@ -33,6 +34,7 @@ export class BackupScheduler {
   readonly #member: Member;
   readonly #policy: BackupPolicy;
   readonly #failures: BackupFailures;
+  readonly #check: BackupFileCheck | undefined;
   readonly #timer: Timer;
   readonly #clock: WallClock;
   readonly #startedAt: number;
@@ -57,12 +59,15 @@ export class BackupScheduler {
     };
     this.#policy = new BackupPolicy(member.id, this.#job.times);
     this.#failures = new BackupFailures(this.#job.times);
+    const { stamp } = host.backups;
+    this.#check = stamp && new BackupFileCheck(this.#job, stamp, () => this.#recorded);
     this.#timer = every(this.#clock, POLL_MS, () => this.#poll());
   }
 
   /** Cancels the backup in progress, and releases its claim if the member still can. */
   async stop(): Promise<void> {
     this.#timer.cancel();
+    this.#check?.stop();
     if (this.#attempt === null) return;
     this.#attempt.abort.abort(new Cancelled('the server is stopping'));
     // After a failure or a removal, only this timer may be left to keep the process alive.
@@ -73,11 +78,21 @@ export class BackupScheduler {
     const last = this.#lastBackup;
     const isDue = () =>
       last === null || isBackupDue(last.time, this.#clock.wall(), this.#job.times);
-    return this.#failures.current(this.#member.backupRecord().last?.time, isDue);
+    const failure = this.#failures.current(this.#member.backupRecord().last?.time, isDue);
+    return failure ?? this.#check?.problem ?? null;
+  }
+
+  /** Whether this member has found the recorded backup to be lost or unreadable. */
+  get isDisproved(): boolean {
+    return this.#check?.disproves(this.#recorded) ?? false;
+  }
+
+  get #lastBackup(): BackupRecord['last'] {
+    return this.isDisproved ? null : this.#recorded;
   }
 
   /** A recovered cluster inherits the record, but not the backup. */
-  get #lastBackup(): BackupRecord['last'] {
+  get #recorded(): BackupRecord['last'] {
     const { last } = this.#member.backupRecord();
     const { cluster } = this.#member.membership;
     return (last?.cluster ?? cluster) === cluster ? last : null;
@@ -128,7 +143,9 @@ export class BackupScheduler {
   }
 
   async #run(abort: AbortController): Promise<void> {
-    const isApplied = await this.#propose({ claimedBy: this.#member.id });
+    // The other members then report no backup either, and take over if this one fails.
+    const lost = this.isDisproved && { last: null };
+    const isApplied = await this.#propose({ ...lost, claimedBy: this.#member.id });
     if (!isApplied || !this.#hasClaim) return;
     const result = await this.#work(abort).then(
       last => {

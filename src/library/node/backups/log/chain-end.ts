@@ -10,8 +10,6 @@ export interface ChainEnd {
   readonly backup: LogPoint;
   /** The last stored entry. In an idle cluster it precedes the newest backup. */
   readonly last: LogPoint;
-  /** The time of the last segment; 0 if none was listed. */
-  readonly time: number;
 }
 
 export interface Survey {
@@ -58,7 +56,7 @@ export async function surveyChain(log: StoredLog, request: SurveyRequest): Promi
       segments,
     );
     if (problem !== null) return { end: problem, points };
-    end = { backup, last: segments.at(-1)?.last ?? point, time: segments.at(-1)?.time ?? 0 };
+    end = { backup, last: segments.at(-1)?.last ?? point };
     if (segments.length > 0) break;
   }
   const why =

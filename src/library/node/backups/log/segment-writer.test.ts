@@ -29,6 +29,7 @@ test.each([1, 2, 3])(
         for (const { index } of entries) stored.add(index);
         // The store has the segment, but its answer is lost.
         mayFail();
+        return undefined;
       },
       async *read() {
         mayFail();
@@ -36,7 +37,7 @@ test.each([1, 2, 3])(
       },
     };
     const useLog: UseLog = use => use(log as StoredLog);
-    const writer = new SegmentWriter(new VirtualClock(), useLog);
+    const writer = new SegmentWriter(new VirtualClock(), useLog, () => {});
     const queue = new UploadQueue('chain', { index: 0, mark: 'first' });
     const outcomes = new Set<boolean>();
     for (let round = 0; round < 30; round++) {

@@ -3,7 +3,7 @@
 import { invalid } from '../../../../core/base/check-options.ts';
 import { type Clock, pause } from '../../../../core/base/clock.ts';
 import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
-import { hasCode, isMissing } from '../../../../core/base/files.ts';
+import { type FileStamp, hasCode, isMissing } from '../../../../core/base/files.ts';
 import type { LineageRecord } from '../../../../core/members/lineage.ts';
 import type { LogIndex } from '../../../../core/raft/types.ts';
 import { CATALOGS, type Catalog, type CatalogBackup, type SegmentFiles } from '../catalog.ts';
@@ -115,6 +115,14 @@ export class StoredLog {
     return this.#limit.race(this.#files.folders());
   }
 
+  stamps(folder: string, after: string): AsyncIterable<readonly [name: string, FileStamp]> {
+    return this.#limit.stream(this.#catalog.stamps!(this.signal).list(folder, after));
+  }
+
+  stamp(path: string): Promise<FileStamp | null> {
+    return this.#limit.race(this.#catalog.stamps!(this.signal).of(path));
+  }
+
   async openBackup(id: string): Promise<BackupReader> {
     const bytes = (await this.#limit.race(this.#catalog.only(id).load({ signal: this.signal })))!;
     if (ArrayBuffer.isView(bytes)) return new BackupReader(bytes);
@@ -161,15 +169,16 @@ export class StoredLog {
     }
   }
 
+  /** Resolves to the version of the file's stamp, if that is known. */
   async write(
     chain: string,
     segment: Segment,
     content: Omit<SegmentContent, 'path'>,
-  ): Promise<void> {
+  ): Promise<string | undefined> {
     const name = segmentName(segment);
     const bytes = await encodeSegment({ path: `${chain}/${name}`, ...content });
     this.signal.throwIfAborted();
-    await this.#limit.race(this.#files.write(chain, name, bytes));
+    return this.#limit.race(this.#files.write(chain, name, bytes));
   }
 
   /** Removes the segments that end at `index` or earlier. With Infinity, the folder goes too. */

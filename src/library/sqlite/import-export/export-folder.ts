@@ -1,9 +1,12 @@
 // Writes the stored folder of `kontiki run --dir` as a plain one, and syncs it.
 
-import { link, mkdir, open, symlink } from 'node:fs/promises';
+import * as fs from 'node:fs';
+import { setImmediate as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import {
   blocksOf,
   type Entry,
+  type FileEntry,
   type Located,
   locate,
   type Path,
@@ -15,6 +18,14 @@ import { chunksWithRows, type StoredBlocks } from './page-tables.ts';
 
 /** Syncs of different files overlap. */
 const WRITERS = 4;
+
+const fsync = promisify(fs.fsync);
+const write = promisify(fs.write);
+
+/** Each call with a path is synchronous, because the result of locate() may not outlive an `await`. */
+export async function syncAt(root: string, path: Path): Promise<void> {
+  await withFile(fs.openSync(locate(root, path), 'r'), fsync);
+}
 
 /** Only its owner can open the folder itself. */
 export async function writeFolder(
@@ -31,35 +42,56 @@ export async function writeFolder(
     return locate(root, path);
   };
   for (const { paths } of folders) {
-    await mkdir(at(paths[0]!), 0o700);
+    fs.mkdirSync(at(paths[0]!), 0o700);
     made.add(paths[0]!);
+    await pause();
   }
   const rest = entries.entries();
-  const write = async (): Promise<void> => {
+  const writeRest = async (): Promise<void> => {
     for (const [id, entry] of rest) {
       if (entry === null || entry.kind === 'folder') continue;
-      const [first, ...others] = entry.paths.map(at) as [Located, ...Located[]];
+      const [first, ...others] = entry.paths as [Path, ...Path[]];
       if (entry.kind === 'link') {
-        await symlink(Buffer.from(entry.target, 'latin1'), first);
+        fs.symlinkSync(Buffer.from(entry.target, 'latin1'), at(first));
+        await pause();
         continue;
       }
-      await using file = await open(first, 'wx', 0o600);
-      for (const [offset, bytes] of chunksWithRows(stored, blocksOf(id, entry)))
-        for (let done = 0; done < bytes.length;)
-          done += (await file.write(bytes, done, bytes.length - done, offset + done)).bytesWritten;
-      await file.truncate(entry.size);
-      setAccess(first, entry);
-      await file.utimes(new Date(), secondsOf(entry));
-      for (const other of others) await link(first, other);
-      await file.sync();
+      await withFile(fs.openSync(at(first), 'wx', 0o600), async file => {
+        await writeBlocks(file, id, entry, stored);
+        setAccess(at(first), entry);
+        fs.futimesSync(file, new Date(), secondsOf(entry));
+        for (const other of others) fs.linkSync(at(first), at(other));
+        await fsync(file);
+      });
     }
   };
-  for (const result of await Promise.allSettled(Array.from({ length: WRITERS }, write)))
+  for (const result of await Promise.allSettled(Array.from({ length: WRITERS }, writeRest)))
     if (result.status === 'rejected') throw result.reason;
   for (const entry of folders.toReversed()) {
     const [path] = entry.paths as [Path];
-    await using folder = await open(at(path), 'r');
-    setAccess(at(path), path === '' ? { ...entry, mode: 0o700 } : entry);
-    await folder.sync();
+    await withFile(fs.openSync(at(path), 'r'), folder => {
+      setAccess(at(path), path === '' ? { ...entry, mode: 0o700 } : entry);
+      return fsync(folder);
+    });
+  }
+}
+
+async function writeBlocks(
+  file: number,
+  id: number,
+  entry: FileEntry,
+  stored: StoredBlocks,
+): Promise<void> {
+  for (const [offset, bytes] of chunksWithRows(stored, blocksOf(id, entry)))
+    for (let done = 0; done < bytes.length;)
+      done += (await write(file, bytes, done, bytes.length - done, offset + done)).bytesWritten;
+  fs.ftruncateSync(file, entry.size);
+}
+
+async function withFile(file: number, work: (file: number) => Promise<void>): Promise<void> {
+  try {
+    await work(file);
+  } finally {
+    fs.closeSync(file);
   }
 }

@@ -2,6 +2,7 @@
 // are a format (docs/internals/formats.md).
 
 import { chmodSync, chownSync } from 'node:fs';
+import { PATH_BYTES_MAX, shortened } from './long-paths.ts';
 
 /** It is relative to the folder, which itself is ''. It has one character for each byte, so that any name survives. */
 export type Path = string;
@@ -102,9 +103,12 @@ export function chown(at: Located, uid: number, gid: number): boolean {
   }
 }
 
+/** The result for a long path holds only for the next few calls, and until the next `await`. */
 export function locate(root: string, path: Path): Located {
-  if (!BEYOND_ASCII.test(path)) return path === '' ? root : `${root}/${path}`;
-  return Buffer.concat([Buffer.from(`${root}/`), Buffer.from(path, 'latin1')]);
+  const isShort = 3 * root.length + path.length < PATH_BYTES_MAX;
+  if (isShort && !BEYOND_ASCII.test(path)) return path === '' ? root : `${root}/${path}`;
+  if (path === '') return root;
+  return shortened(Buffer.concat([Buffer.from(`${root}/`), Buffer.from(path, 'latin1')]));
 }
 
 export function childOf(folder: Path, name: string): Path {

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes, randomFillSync } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { isPlaceholder } from '../../src/library/run/folder/placeholder.ts';
+import { isReadOnly } from '../../src/library/run/folder/placeholder.ts';
 import { Launchers, type Member, until } from '../../test/library/run/launchers.ts';
 import { type Figures, less, median, pairedRounds, tableOf } from '../versus/table.ts';
 import { ownBytes, sizeOf, stepsOf, WAIT_MS } from './peaks.ts';
@@ -37,7 +37,7 @@ export async function measureFolder({
   // A placeholder gets the cluster's paths once the copy is whole.
   const copied = async (): Promise<unknown> => {
     const standbys = cluster.others(await active());
-    const has = (one: Member) => isPlaceholder(dirOf(one), 'old');
+    const has = (one: Member) => isReadOnly(dirOf(one), 'old');
     return until(
       () => standbys.every(has),
       () => cluster.logs,

@@ -102,6 +102,13 @@ function nodeOf(
   };
 }
 
+/** Whether a standby with this status could start the application at once. */
+export function hasCopy(last: ReceivedStatus | undefined): boolean {
+  if (last === undefined) return true;
+  const { launcher, problems } = last.status;
+  return !launcher?.lacksRoom && problems.every(({ name }) => name !== 'COPY_NOT_READY');
+}
+
 /** Segments can't be restored without a full backup. */
 function restorableAt({ lastBackupAt, lastSegmentAt }: ClusterView): number | null {
   return lastBackupAt && Math.max(lastBackupAt, lastSegmentAt ?? 0);

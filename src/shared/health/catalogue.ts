@@ -555,9 +555,18 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     only: 'library',
     severity: 'warning',
     meaning:
-      "The node has found data at the path of --dir or --file that is not the cluster's, or that another process still used, and has moved it.",
+      "The node has found data at the path of --dir or --file that is not the cluster's, that another process still used, or whose last writes a stop could not replicate, and has moved it.",
     advice:
       'If that is the data that you want, load it with `kontiki replace`. Then delete it, or move it elsewhere.',
+  },
+  COPY_NOT_READY: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      "The node's copy of the application's data is not up to date, so the node can't take over at once.",
+    advice:
+      'After a restart with much data, wait until the node has compared its copy. If a check has failed, correct the cause that it names. The node keeps trying.',
   },
   FILE_SLOWS_ANSWERS: {
     only: 'library',

@@ -49,6 +49,9 @@ export class Disk {
   hasDir = false;
   /** The time that the next update of the copy takes. */
   followMs = 0;
+  /** Set to make each update of the copy fail. */
+  copyError: string | null = null;
+  freeBytes = 2 ** 30;
   readonly moved = new Map<string, Image>();
 
   /** Returns false if the path is taken. */
@@ -121,7 +124,7 @@ export class ModelSite implements Site, DatabaseFile {
   find(): Found {
     const { file, record, reached } = this.disk;
     const kind = file === null ? 'none' : file.isOwn ? 'own' : 'foreign';
-    return { kind, ...record, reached: kind === 'own' ? reached : 0 };
+    return { kind, ...record, reached: kind === 'own' && record.leftAt === null ? reached : 0 };
   }
 
   access(): undefined {}
@@ -167,7 +170,8 @@ export class ModelSite implements Site, DatabaseFile {
   }
 
   async follow(): Promise<void> {
-    const { followMs } = this.disk;
+    const { followMs, copyError } = this.disk;
+    if (copyError !== null) throw new Error(copyError);
     this.disk.followMs = 0;
     if (followMs > 0) await pause(this.#world.clock, followMs);
   }
@@ -175,6 +179,7 @@ export class ModelSite implements Site, DatabaseFile {
   async write(stored: StoredPages, cluster: number): Promise<void> {
     const { clock, dice, images, violations } = this.#world;
     await pause(clock, dice.between(0, 30));
+    if (this.disk.copyError !== null) throw new Error(this.disk.copyError);
     const image = imageOf(stored);
     if (image.length > 0 && !images.has(image.join()))
       violations.push(`the cluster has a file that no ready application has had: ${image}`);
@@ -187,6 +192,14 @@ export class ModelSite implements Site, DatabaseFile {
 
   reached(batch: number): void {
     if (!this.isDead) this.#disk.reached = batch;
+  }
+
+  markAhead(): void {
+    this.reached(Number.MAX_SAFE_INTEGER);
+  }
+
+  async hasAllOf(stored: StoredPages): Promise<boolean> {
+    return this.disk.file!.image.join() === imageOf(stored).join();
   }
 
   async leave(leftAt: Position): Promise<boolean> {
@@ -218,6 +231,8 @@ export class ModelApplication implements Application {
   isOverwritten = false;
   /** The number of writes that it makes while it shuts down. */
   lastWrites = 0;
+  /** The time that the launcher needs to read a batch, once the application has ended. */
+  lastBatchMs = 0;
   readonly #disk: Disk;
   readonly #world: World;
   #isReady = false;
@@ -249,6 +264,11 @@ export class ModelApplication implements Application {
     return this.image[0]!;
   }
 
+  grow(pages: number): void {
+    this.#disk.file!.image = [...this.image, ...Array<number>(pages).fill(1)];
+    this.#world.images.add(this.image.join());
+  }
+
   crash(code: number | null): void {
     this.isRunning = false;
     this.#exit({ code, text: `has exited with code ${code}` });
@@ -269,6 +289,7 @@ export class ModelApplication implements Application {
     const application = this;
     const disk = this.#disk;
     const file = disk.file!;
+    const { clock } = this.#world;
     let sent = imageOf(stored);
     return {
       get hasChanges() {
@@ -278,6 +299,8 @@ export class ModelApplication implements Application {
       async *take() {
         const from = sent;
         sent = file.image;
+        if (!application.isRunning && application.lastBatchMs > 0)
+          await pause(clock, application.lastBatchMs);
         if (from !== sent) yield* partsOf(from, sent, disk);
       },
     };

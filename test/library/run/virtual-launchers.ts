@@ -122,7 +122,13 @@ export class VirtualLaunchers implements World {
       const isOpen = this.machines[port - 1]!.process !== null && !this.isPortBlocked(id, port);
       return isOpen ? null : 'refused';
     };
-    const gauges = { counts: this.counts, waiting: 0, freeBytes: 2 ** 30 };
+    const gauges = {
+      counts: this.counts,
+      waiting: 0,
+      get freeBytes() {
+        return disk.freeBytes;
+      },
+    };
     const launcher = new Launcher({ node, site, settings, probe, gauges });
     node.applicationPort.application = launcher;
     Object.assign(machine, { release, process: { launcher, site } });
@@ -137,10 +143,12 @@ export class VirtualLaunchers implements World {
     launcher.close();
   }
 
-  async stop(machine: Machine): Promise<void> {
-    await this.run(machine.process!.launcher.stop());
+  /** Resolves as Launcher.stop() does. */
+  async stop(machine: Machine): Promise<string | null> {
+    const setAside = await this.run(machine.process!.launcher.stop());
     await this.run(this.cluster.node(machine.id).close());
     await this.kill(machine);
+    return setAside;
   }
 
   async deploy(machine: Machine, release: string): Promise<void> {

@@ -13,8 +13,8 @@ import { hasStamp, type Item, stamp, type Tree } from './tree.ts';
 export interface Copy {
   readonly root: string;
   readonly tree: Tree;
-  /** Such a path stays, unless the tree has it. */
-  isIgnored(path: Path): boolean;
+  /** Gets each path of the copy that the tree lacks. */
+  onStray(path: Path): Steps;
 }
 
 interface Findings {
@@ -65,7 +65,7 @@ function* checkPath(copy: Copy, path: Path, item: Item, findings: Findings): Ste
   let missing = children.size;
   for (const child of listAt(root, path))
     if (children.has(child)) missing--;
-    else if (!copy.isIgnored(child)) yield* removeAt(root, child);
+    else yield* copy.onStray(child);
   for (const [child, one] of children) {
     const isPlain = one.entry.kind === 'file' && one.entry.paths.length === 1;
     const mayTrust = missing === 0 && isPlain && one.changedNs !== null;

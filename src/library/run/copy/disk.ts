@@ -8,6 +8,7 @@ import {
   type FolderEntry,
   locate,
   type Path,
+  parentOf,
   setAccess,
 } from '../../sqlite/import-export/folder-entries.ts';
 import type { Steps } from './steps.ts';
@@ -50,29 +51,91 @@ export function mtimeIn({ mtimeNs }: fs.BigIntStats): number {
   return Number(mtimeNs / 1000n) / 1000;
 }
 
-/** Yields each path below the folder in the order of their names, a folder before its contents. */
+/** Yields each path below the folder in the order of their names, a folder before its contents. It takes any depth. */
 export function* walk(
   root: string,
   skips: (path: Path) => boolean,
   folder: Path = '',
 ): Generator<[Path, fs.BigIntStats], void> {
-  for (const path of listAt(root, folder).sort()) {
+  const rest = listAt(root, folder).sort().reverse();
+  for (let path = rest.pop(); path !== undefined; path = rest.pop()) {
     const stat = skips(path) ? null : statAt(root, path);
     if (stat === null) continue;
     yield [path, stat];
-    if (stat.isDirectory()) yield* walk(root, skips, path);
+    if (stat.isDirectory())
+      for (const child of listAt(root, path).sort().reverse()) rest.push(child);
   }
 }
 
-/** Unlike rm(), it takes any name, and folders that the application has made read-only. */
-export function* removeAt(root: string, path: Path = ''): Steps {
-  const stat = statAt(root, path);
+/**
+ * Unlike rm(), it takes any name and depth, and folders that the application has made read-only.
+ * @param attempt Makes each call. By default, the first error ends the removal.
+ */
+export function* removeAt(
+  root: string,
+  path: Path = '',
+  attempt: (call: () => void) => void = call => call(),
+): Steps {
+  const rest = [path];
+  const folders: Path[] = [];
+  const removeOrList = (one: Path): void => {
+    const stat = statAt(root, one);
+    if (stat === null) return;
+    if (!stat.isDirectory()) return fs.unlinkSync(locate(root, one));
+    folders.push(one);
+    unlock(root, one, stat);
+    for (const child of listAt(root, one)) rest.push(child);
+  };
+  while (rest.length > 0) {
+    attempt(() => removeOrList(rest.pop()!));
+    yield;
+  }
+  for (const folder of folders.reverse()) {
+    attempt(() => fs.rmdirSync(locate(root, folder)));
+    yield;
+  }
+}
+
+/** Leaves only what the launcher can't remove, such as the files in a folder of another user. */
+export function removeWhatCan(root: string): Steps {
+  return removeAt(root, '', call => {
+    try {
+      call();
+    } catch {
+      // The rest still gives its room back.
+    }
+  });
+}
+
+/** Renames a path. overlayfs refuses that for a folder of a lower layer, as in a container's image, which then moves name by name. */
+export function* moveAt(from: string, to: string, path: Path = ''): Steps {
+  const stat = statAt(from, path);
   if (stat === null) return;
   yield;
-  if (!stat.isDirectory()) return fs.unlinkSync(locate(root, path));
-  unlock(root, path, stat);
-  for (const child of listAt(root, path)) yield* removeAt(root, child);
-  fs.rmdirSync(locate(root, path));
+  if (stat.isDirectory()) unlock(from, path, stat);
+  try {
+    return fs.renameSync(locate(from, path), locate(to, path));
+  } catch (error) {
+    if (!hasCode(error, 'EXDEV') || !stat.isDirectory()) throw error;
+  }
+  yield* makeFolder(to, { kind: 'folder', paths: [path], ...accessIn(stat) });
+  for (const child of listAt(from, path)) yield* moveAt(from, to, child);
+  fs.rmdirSync(locate(from, path));
+}
+
+/** Moves a path to the same place in another folder, where it replaces what is in its way. */
+export function* moveInto(from: string, to: string, path: Path): Steps {
+  yield* makeParents(to, parentOf(path));
+  yield* removeAt(to, path);
+  yield* moveAt(from, to, path);
+}
+
+export function* makeParents(root: string, folder: Path): Steps {
+  if (folder !== '') yield* makeParents(root, parentOf(folder));
+  const stat = statAt(root, folder);
+  if (stat?.isDirectory()) return unlock(root, folder, stat);
+  yield* removeAt(root, folder);
+  fs.mkdirSync(locate(root, folder));
 }
 
 export function unlock(root: string, folder: Path, { mode }: fs.BigIntStats): void {

@@ -47,19 +47,12 @@ export function writeAt(file: number, bytes: Uint8Array, at: number): void {
 /** Writes the chunks that differ. It yields the bytes that it has compared. */
 export function* compareFile(root: string, item: Item, stored: StoredPages): Generator<number> {
   const entry = item.entry as FileEntry;
-  const blocks = blocksOf(item.id, entry);
-  const step = chunkPagesOf(entry.block);
   const file = openFile(root, item);
   try {
     // The holes then equal their stored zeros, and stay holes.
     if (fs.fstatSync(file).size < entry.size) fs.ftruncateSync(file, entry.size);
-    for (let first = 1; first <= blocks.pageCount; first += step) {
-      first = afterHole(file, item, stored, first);
-      if (first > blocks.pageCount) return;
-      const at = (first - 1) * entry.block;
-      const chunk = stored.blocks(blocks, first).subarray(0, entry.size - at);
-      const length = fs.readSync(file, OWN_CHUNK, 0, chunk.length, at);
-      if (!OWN_CHUNK.subarray(0, length).equals(chunk)) {
+    for (const { at, chunk, isEqual } of comparedChunks(file, item, stored)) {
+      if (!isEqual) {
         if (entry.holes !== undefined) checkRoom(root, chunk.length);
         writeAt(file, chunk, at);
       }
@@ -67,6 +60,32 @@ export function* compareFile(root: string, item: Item, stored: StoredPages): Gen
     }
   } finally {
     fs.closeSync(file);
+  }
+}
+
+export interface ComparedChunk {
+  readonly at: number;
+  /** The stored bytes. */
+  readonly chunk: Uint8Array;
+  readonly isEqual: boolean;
+}
+
+/** Compares an open file with the stored one, up to the stored size. */
+export function* comparedChunks(
+  file: number,
+  item: Item,
+  stored: StoredPages,
+): Generator<ComparedChunk> {
+  const entry = item.entry as FileEntry;
+  const blocks = blocksOf(item.id, entry);
+  const step = chunkPagesOf(entry.block);
+  for (let first = 1; first <= blocks.pageCount; first += step) {
+    first = afterHole(file, item, stored, first);
+    if (first > blocks.pageCount) return;
+    const at = (first - 1) * entry.block;
+    const chunk = stored.blocks(blocks, first).subarray(0, entry.size - at);
+    const length = fs.readSync(file, OWN_CHUNK, 0, chunk.length, at);
+    yield { at, chunk, isEqual: OWN_CHUNK.subarray(0, length).equals(chunk) };
   }
 }
 

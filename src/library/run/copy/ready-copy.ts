@@ -1,12 +1,13 @@
 // Rule 20: a plain copy of the cluster's data, which a standby keeps up to date, so that a succession only renames it. It is
 // never synced. A launcher compares it whole before it relies on it.
 
+import * as fs from 'node:fs';
 import type { Log } from '../../../core/base/log.ts';
 import type { Entry, FileEntry, Path } from '../../sqlite/import-export/folder-entries.ts';
 import { LAST_NUMBER, ROWS_MAX, type RowKey } from '../../sqlite/import-export/page-tables.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { checkCopy } from './check-copy.ts';
-import { removeAt } from './disk.ts';
+import { removeAt, unlessGone } from './disk.ts';
 import { everyTenSeconds, paced, type Steps } from './steps.ts';
 import { Tree } from './tree.ts';
 import { type News, updateCopy } from './update-copy.ts';
@@ -20,23 +21,28 @@ export type Mark = Pick<StoredPages, 'batch' | 'generation'>;
 
 export class ReadyCopy {
   readonly root: string;
-  readonly isIgnored: (path: Path) => boolean;
+  onStray = (path: Path): Steps => removeAt(this.root, path);
   tree = new Tree();
   readonly #log: Log;
   #mark: Mark | null = null;
   /** How long the next update compares the files' stamps. Null if it checks nothing. */
   #stampsMs: number | null = null;
 
-  constructor(root: string, log: Log, isIgnored: (path: Path) => boolean = () => false) {
+  constructor(root: string, log: Log) {
     this.root = root;
-    this.isIgnored = isIgnored;
     this.#log = log;
   }
 
+  /** The next update builds a new one. */
   async remove(): Promise<void> {
-    this.distrust(null);
-    this.tree = new Tree();
+    this.#forget();
     await paced(removeAt(this.root));
+  }
+
+  /** The next update builds a new one. */
+  setAside(target: string): void {
+    this.#forget();
+    unlessGone(() => fs.renameSync(this.root, target));
   }
 
   /** Something else may have changed the copy. @param mark That of the tree, if it has changed. Null if there is none. */
@@ -65,11 +71,9 @@ export class ReadyCopy {
     let from = continues && start.batch >= known.batch ? known.batch : null;
     if (from === null) {
       const [news, stored] = yield* newsAfter(0, current);
+      // The memory of the previous tree is free before the next one grows.
       this.tree = new Tree();
-      for (const [id, entry] of news) {
-        this.tree.set(id, entry);
-        yield;
-      }
+      this.tree = yield* treeWith(news);
       yield* removeAt(`${this.root}-moving`);
       yield* checkCopy(this, stored, Infinity, this.#progress());
       from = stored.batch;
@@ -81,11 +85,32 @@ export class ReadyCopy {
     return { batch: stored.batch, generation };
   }
 
+  #forget(): void {
+    this.distrust(null);
+    this.tree = new Tree();
+  }
+
   #progress(): (share: number) => void {
     return everyTenSeconds(share =>
       this.#log('info', `this node's copy of the data is ${Math.floor(100 * share)} % ready`),
     );
   }
+}
+
+/** The cluster's entries, which no file on the disk is known to have. */
+export function* treeOf(stored: StoredPages): Steps<Tree> {
+  if (stored.batch === 0) return new Tree();
+  const [news] = yield* newsAfter(0, () => stored);
+  return yield* treeWith(news);
+}
+
+function* treeWith(news: News): Steps<Tree> {
+  const tree = new Tree();
+  for (const [id, entry] of news) {
+    tree.set(id, entry);
+    yield;
+  }
+  return tree;
 }
 
 /**

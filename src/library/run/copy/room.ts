@@ -2,6 +2,7 @@
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
+import { hasCode } from '../../../core/base/files.ts';
 import type { Entry } from '../../sqlite/import-export/folder-entries.ts';
 
 /** Room for the growth of the application's WAL and of the node's log. */
@@ -19,6 +20,12 @@ export class NoRoom extends Error {
     );
     this.neededBytes = neededBytes;
   }
+}
+
+/** Also for the error of a system call that has found the disk full in spite of the check. */
+export function noRoomIn(error: unknown): NoRoom | null {
+  if (error instanceof NoRoom) return error;
+  return hasCode(error, 'ENOSPC', 'EDQUOT') ? new NoRoom(SPARE_BYTES, SPARE_BYTES) : null;
 }
 
 /** Null on a file system that reports no sizes. */

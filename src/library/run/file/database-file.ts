@@ -63,6 +63,13 @@ export class LocalFile extends LocalData implements DatabaseFile {
     return found(stats.every(one => !one?.size) ? 'empty' : 'foreign');
   }
 
+  async hasAllOf(stored: StoredPages): Promise<boolean> {
+    for await (const { pages, size } of this.read(this.path, stored))
+      if (pages.length > 0 || (size !== undefined && size.pageCount !== stored.pageCount))
+        return false;
+    return true;
+  }
+
   access(): FileAccess | undefined {
     return accessOf(this.path);
   }
@@ -148,7 +155,7 @@ export class LocalFile extends LocalData implements DatabaseFile {
   async write(stored: StoredPages, cluster: number): Promise<void> {
     const isNew = stored.pageCount === 0;
     const noRoom = await this.tryToCopy(async () => {
-      if (isNew) return this.copy.remove();
+      if (isNew) return this.removeCopy();
       this.#prepareCopy(stored);
       await this.copy.catchUp(() => stored);
       stored.checkIsCurrent();
@@ -157,6 +164,7 @@ export class LocalFile extends LocalData implements DatabaseFile {
     this.unblock();
     // A file that has appeared since the path was cleared is the user's.
     this.#removeEmpty();
+    this.record.batch = stored.batch;
     this.record.write({ cluster, isOwn: true });
     this.writtenAtMs = null;
     if (isNew) return;

@@ -4,20 +4,24 @@
 import * as fs from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { renameDurably, writeSynced } from '../../../core/base/durable-files.ts';
+import { messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { systemHost } from '../../../core/base/system-host.ts';
 import { writeFolder } from '../../sqlite/import-export/export-folder.ts';
-import type { Path } from '../../sqlite/import-export/folder-entries.ts';
 import { chunksOf } from '../../sqlite/import-export/page-tables.ts';
-import { removeAt } from '../copy/disk.ts';
+import { removeAt, removeWhatCan } from '../copy/disk.ts';
 import { newsAfter, ReadyCopy } from '../copy/ready-copy.ts';
-import { checkRoom, lackingBytes, NoRoom, roomOf } from '../copy/room.ts';
+import { checkRoom, lackingBytes, type NoRoom, noRoomIn, roomOf } from '../copy/room.ts';
 import { paced } from '../copy/steps.ts';
 import type { Found } from '../decisions/found-file.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { PathRecord } from './path-record.ts';
 
 const LINKS_MAX = 40;
+/** No batch of the cluster reaches this number. */
+const AHEAD = Number.MAX_SAFE_INTEGER;
+/** The beginning of the name of a copy that was set aside. */
+const UNUSABLE = 'unusable-';
 
 export abstract class LocalData {
   readonly path: string;
@@ -28,14 +32,16 @@ export abstract class LocalData {
   protected readonly record: PathRecord;
   protected readonly copy: ReadyCopy;
   protected readonly log: Log;
+  readonly #end: string;
 
   /** @param end That of the names of its copies. */
-  constructor(path: string, end: string, log: Log, isIgnored?: (path: Path) => boolean) {
+  constructor(path: string, end: string, log: Log) {
     this.path = path;
     this.folder = ownFolderOf(path);
     this.log = log;
     this.record = new PathRecord(path, this.folder);
-    this.copy = new ReadyCopy(join(this.folder, `ready${end}`), log, isIgnored);
+    this.copy = new ReadyCopy(join(this.folder, `ready${end}`), log);
+    this.#end = end;
   }
 
   /** Throws unless `source` can replace the data. It is cheap, so a caller can ask before it stops the application. */
@@ -72,10 +78,12 @@ export abstract class LocalData {
     this.record.batch = batch;
   }
 
+  markAhead(): void {
+    this.record.batch = AHEAD;
+  }
+
   foundFiles(): string[] {
-    const names = fs.existsSync(this.folder) ? fs.readdirSync(this.folder) : [];
-    const found = names.filter(name => /^found-.*(Z|\.db)$/.test(name));
-    return found.map(name => join(this.folder, name));
+    return this.#pathsOf(name => /^found-.*(Z|\.db)$/.test(name));
   }
 
   async keep(stored: StoredPages): Promise<string> {
@@ -110,23 +118,66 @@ export abstract class LocalData {
 
   /** The copy can be made again, so it gives way. */
   protected async makeRoom(bytes: number): Promise<void> {
-    if (lackingBytes(this.work, bytes) > 0) await this.copy.remove();
+    if (lackingBytes(this.work, bytes) > 0) await this.#removeCopies();
     checkRoom(this.work, bytes);
   }
 
-  /** Resolves to the error if the disk lacks room. The node then needs it more than a copy that can't be completed. */
+  /**
+   * Rule 35: if `work` fails on the copy, it is repeated on a new one. If the disk lacks room, this resolves to that error,
+   * and the node gets the room of a copy that can't be completed.
+   */
   protected async tryToCopy(work: () => Promise<void>): Promise<NoRoom | null> {
     try {
-      await work();
+      await work().catch(async (error: unknown) => {
+        if (!isOfSystem(error) || noRoomIn(error) !== null) throw error;
+        await this.#setCopyAside(error);
+        await work();
+      });
       this.lacksRoom = null;
       return null;
     } catch (error) {
-      if (!(error instanceof NoRoom)) throw error;
-      this.lacksRoom = error.message;
-      await this.copy.remove();
-      return error;
+      const noRoom = noRoomIn(error);
+      if (noRoom === null) throw error;
+      this.lacksRoom = noRoom.message;
+      await this.#removeCopies();
+      return noRoom;
     }
   }
+
+  protected async removeCopy(): Promise<void> {
+    await this.copy.remove().catch(error => this.#setCopyAside(error));
+  }
+
+  /** It may have a file that an operator has put there, so it stays until the next one takes its place. */
+  async #setCopyAside(cause: unknown): Promise<void> {
+    await this.#removeUnusable();
+    const target = join(this.folder, `${UNUSABLE}${now()}${this.#end}`);
+    this.copy.setAside(target);
+    this.log(
+      'warn',
+      `this node builds a new copy of the data, because it can't use the previous one (${messageOf(cause)}). What is left of that is in ${target}, which you may remove`,
+    );
+  }
+
+  async #removeCopies(): Promise<void> {
+    await this.#removeUnusable();
+    await this.removeCopy();
+  }
+
+  async #removeUnusable(): Promise<void> {
+    for (const path of this.#pathsOf(name => name.startsWith(UNUSABLE)))
+      await paced(removeWhatCan(path));
+  }
+
+  #pathsOf(isWanted: (name: string) => boolean): string[] {
+    const names = fs.existsSync(this.folder) ? fs.readdirSync(this.folder) : [];
+    return names.filter(isWanted).map(name => join(this.folder, name));
+  }
+}
+
+/** Other errors come from the node's state, or end the launcher's work, and a new copy would not help. */
+export function isOfSystem(error: unknown): boolean {
+  return error instanceof Error && 'syscall' in error;
 }
 
 export function ownFolderOf(path: string): string {

@@ -8,7 +8,7 @@ import { writeDurably } from '../../../core/base/durable-files.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { FilePlace } from '../../../core/base/system-file-place.ts';
 import { systemHost } from '../../../core/base/system-host.ts';
-import type { FolderEntry } from '../../sqlite/import-export/folder-entries.ts';
+import type { FolderEntry, Path } from '../../sqlite/import-export/folder-entries.ts';
 import { type NativeDatabase, sqlite } from '../../sqlite/native.ts';
 import type { Position } from '../decisions/found-file.ts';
 import { isBusy } from './busy.ts';
@@ -20,8 +20,12 @@ export interface Recorded {
   readonly isFolder?: true;
   /** The folders that were there before the application's first start. */
   readonly folders?: readonly FolderEntry[];
+  /** The paths of the placeholder, of which any may be missing. */
+  readonly placeholder?: readonly Path[];
   /** An epoch has had the path, until the record's time of modification. */
   readonly isOwn?: true;
+  /** The time at which that epoch got the folder, in milliseconds since 1970. */
+  readonly since?: number;
   /** A cluster of one has left the file, which then had this stamp. */
   readonly left?: Position & { readonly stamp: string };
 }

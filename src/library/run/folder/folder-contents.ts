@@ -1,17 +1,11 @@
-// Looks at a folder while no application runs on it, and moves its ignored files, which belong to this machine.
+// Looks at a folder while no application runs on it.
 
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { open } from 'node:fs/promises';
-import {
-  type FolderEntry,
-  locate,
-  type Path,
-  parentOf,
-} from '../../sqlite/import-export/folder-entries.ts';
-import { accessIn, listAt, removeAt, statAt, targetAt, unlock, walk } from '../copy/disk.ts';
+import { syncAt } from '../../sqlite/import-export/export-folder.ts';
+import { type FolderEntry, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
+import { accessIn, listAt, statAt, targetAt, unlock, walk } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
-import type { Tree } from '../copy/tree.ts';
 import { chunksWithData } from './data-chunks.ts';
 
 const SYNCERS = 4;
@@ -87,62 +81,10 @@ export async function syncFolder(root: string, isIgnored: IsIgnored): Promise<vo
   const paths = walk(root, isIgnored).filter(
     ([, stat]) => (stat.isFile() && stat.size > 0n) || stat.isDirectory(),
   );
-  const sync = async (path: Path): Promise<void> => {
-    await using file = await open(locate(root, path), 'r');
-    await file.sync();
-  };
   const syncRest = async (): Promise<void> => {
-    for (const [path] of paths) await sync(path);
+    for (const [path] of paths) await syncAt(root, path);
   };
-  await Promise.all([sync(''), ...Array.from({ length: SYNCERS }, syncRest)]);
-}
-
-/** Moves the ignored paths of one folder into another. They replace those that are there. */
-export function* moveIgnored(
-  from: string,
-  to: string,
-  isIgnored: IsIgnored,
-  folder: Path = '',
-): Steps {
-  for (const path of listAt(from, folder)) {
-    const stat = statAt(from, path);
-    yield;
-    if (stat?.isDirectory() && (!isIgnored(path) || statAt(to, path)?.isDirectory()))
-      yield* moveIgnored(from, to, isIgnored, path);
-    else if (stat !== null && isIgnored(path)) {
-      yield* makeParents(to, parentOf(path));
-      yield* removeAt(to, path);
-      fs.renameSync(locate(from, path), locate(to, path));
-    }
-  }
-}
-
-/** Gives each ignored file of the tree a second name in another folder, and returns their paths. */
-export function* linkIgnored(
-  tree: Tree,
-  from: string,
-  to: string,
-  isIgnored: IsIgnored,
-): Steps<Path[]> {
-  const linked: Path[] = [];
-  for (const { entry } of tree.items.values()) {
-    yield;
-    for (const path of entry.kind === 'file' ? entry.paths.filter(isIgnored) : []) {
-      yield* makeParents(to, parentOf(path));
-      yield* removeAt(to, path);
-      fs.linkSync(locate(from, path), locate(to, path));
-      linked.push(path);
-    }
-  }
-  return linked;
-}
-
-function* makeParents(root: string, folder: Path): Steps {
-  if (folder !== '') yield* makeParents(root, parentOf(folder));
-  const stat = statAt(root, folder);
-  if (stat?.isDirectory()) return unlock(root, folder, stat);
-  yield* removeAt(root, folder);
-  fs.mkdirSync(locate(root, folder));
+  await Promise.all([syncAt(root, ''), ...Array.from({ length: SYNCERS }, syncRest)]);
 }
 
 /** Removes a folder that has no data. Throws if it has. */

@@ -3,10 +3,8 @@
 
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import { renameDurably } from '../../../core/base/durable-files.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { systemFiles } from '../../../core/base/system-files.ts';
-import { systemHost } from '../../../core/base/system-host.ts';
 import { isInside } from '../../../core/base/system-path.ts';
 import {
   type FolderEntry,
@@ -15,38 +13,33 @@ import {
   parentOf,
   textOfPath,
 } from '../../sqlite/import-export/folder-entries.ts';
-import { makeFolder, OWNER_BITS, removeAt, statAt, unlock, walk } from '../copy/disk.ts';
+import { makeFolder, moveAt, OWNER_BITS, removeAt, statAt, walk } from '../copy/disk.ts';
 import type { Mark } from '../copy/ready-copy.ts';
 import { lackingBytes } from '../copy/room.ts';
 import { everyTenSeconds, paced } from '../copy/steps.ts';
 import { Tree } from '../copy/tree.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
-import { LocalData, now } from '../file/local-data.ts';
+import { isOfSystem, LocalData, now } from '../file/local-data.ts';
 import { removeAll, statOf } from '../file/sqlite-files.ts';
 import type { DatabaseFile, PathCost, StoredPages } from '../launcher/site.ts';
 import { writerIn } from '../process/open-files.ts';
 import type { Batch } from '../state/page-writer.ts';
 import { type FileSystem, testFileSystem } from './file-system.ts';
-import {
-  contentsOf,
-  foldersOf,
-  hashOf,
-  linkIgnored,
-  moveIgnored,
-  removeEmpty,
-  syncFolder,
-} from './folder-contents.ts';
+import { contentsOf, foldersOf, hashOf, removeEmpty, syncFolder } from './folder-contents.ts';
 import { FolderProblems } from './folder-problems.ts';
+import { IgnoredFiles } from './ignored-files.ts';
 import { type Layout, pathIn } from './layout.ts';
 import { refuseOutsideLinks } from './outside-links.ts';
 import { PathCosts } from './path-costs.ts';
 import {
-  isPlaceholder,
+  isReadOnly,
   makePlaceholder,
   placeholdersOf,
   removePlaceholder,
+  unrecordedPlaceholder,
 } from './placeholder.ts';
 import { readFolder } from './read-folder.ts';
+import { hasAllOf, hasOnlyOwn } from './same-bytes.ts';
 
 /** Each attempt reads all entries. */
 const ROOM_RETRY_MS = 30_000;
@@ -65,14 +58,16 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   /** The batch of the written tree, while an epoch follows the folder and afterwards. */
   mark: Mark | null = null;
   onCommitted: (batch: number) => void = () => {};
-  /** The empty folders that were at the path of a standby, as from `mkdir -p` in its start script. */
+  readonly #ignored: IgnoredFiles;
+  /** The empty folders that were at the path of a standby, as from `mkdir -p` in its start script, until the cluster has them. */
   readonly #madeFolders = new Map<Path, FolderEntry>();
   #hashed = { stamp: '', hash: '' };
   #placeholder = { paths: '', keptUntil: 0 };
   #noRoom = { neededBytes: 0, retryAt: 0 };
 
   constructor(layout: Layout, log: Log) {
-    super(layout.path, '', log, layout.isIgnored);
+    super(layout.path, '', log);
+    this.#ignored = new IgnoredFiles({ layout, folder: this.folder, copy: this.copy, log });
     this.layout = layout;
     this.database = layout.databases[0];
     this.fileSystem = testFileSystem(this.folder);
@@ -89,9 +84,22 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     if (statAt(this.path, '') === null) return found('none');
     if (this.written !== null && isOwn) return found('own');
     const { hasData, changedMs, stamp } = await this.#contents();
-    const isUnchanged = isOwn ? changedMs <= this.record.modifiedMs : left?.stamp === stamp;
+    // The empty folders of an epoch must not pass for those of a start script.
+    const isUnchanged = isOwn
+      ? changedMs <= this.record.modifiedMs || !hasData
+      : left?.stamp === stamp;
     if (isFolder && isUnchanged) return found('own');
     return found(hasData ? 'foreign' : 'none');
+  }
+
+  async hasOnlyOwn(stored: StoredPages): Promise<boolean> {
+    const { isOwn, isFolder, since = Infinity } = this.record.recorded;
+    if (!isOwn || !isFolder) return false;
+    return paced(hasOnlyOwn(this.layout, stored, { from: since, until: this.record.modifiedMs }));
+  }
+
+  hasAllOf(stored: StoredPages): Promise<boolean> {
+    return paced(hasAllOf(this.path, stored));
   }
 
   /** Each entry has its own. */
@@ -116,7 +124,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
 
   async move(wanted: 'ready' | 'original' | 'found'): Promise<string> {
     const { path, copy } = this;
-    const { cluster, folders = [] } = this.record.recorded;
+    const { cluster, folders, left } = this.record.recorded;
     // The application's own processes have ended, so this is one that an operator has started.
     const writer = writerIn(path, file => this.layout.isIgnored(pathIn(path, file)));
     // Its last writes may be in no batch, so the next epoch must not delete this copy.
@@ -124,18 +132,20 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     const hash = as === 'original' ? (this.#hashed.hash || (await this.hash())).slice(0, 12) : '';
     const target = as === 'ready' ? copy.root : join(this.folder, `${as}-${hash || now()}`);
     const mark = as === 'ready' && this.written !== null ? this.mark : null;
-    removePlaceholder(path);
-    unlock(path, '', statAt(path, '')!);
-    await paced(removeAt(target));
-    if (as !== 'ready') await this.#moveIgnored(path, copy.root);
-    renameDurably(systemHost, path, target);
+    // After a kill, a cluster of one would adopt whatever a start script then puts at the path.
+    if (left !== undefined)
+      this.record.write({ cluster, isFolder: true, ...(as === 'ready' && { isOwn: true }) });
+    this.#removePlaceholder();
+    if (as === 'original') await this.#ignored.takeFromPath();
+    await (as === 'ready' ? this.removeCopy() : paced(removeAt(target)));
+    await paced(moveAt(path, target));
+    systemFiles.syncDirectorySync(this.folder);
+    if (as === 'ready') this.#ignored.cameWithFolder();
     if (as === 'ready' || this.written !== null) copy.distrust(mark);
     if (mark !== null) copy.tree = this.written!.tree;
+    if (as === 'found') this.record.batch = 0;
     this.written = null;
-    // A first start that has failed leaves the folder as it has found it.
-    for (const entry of folders) await paced(makeFolder(path, entry));
-    if (folders.length > 0) await this.#moveIgnored(copy.root, path);
-    this.record.write({ cluster, isFolder: true });
+    this.record.write({ cluster, isFolder: true, ...(folders && { folders }) });
     if (writer !== undefined)
       this.log(
         'error',
@@ -145,25 +155,30 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   }
 
   async block(cluster: number): Promise<void> {
-    this.record.write({ cluster, isFolder: true });
-    // The user's empty folders stay for the application's first start.
-    if (cluster === 0) return this.unblock();
-    const isThere = isPlaceholder(this.path);
+    if (cluster === 0) return this.#giveBack();
+    const { recorded } = this.record;
+    // The numbers of another cluster's batches say nothing about the ignored files.
+    if (recorded.cluster !== cluster) this.record.batch = 0;
+    const isThere = recorded.cluster === cluster && recorded.placeholder && isReadOnly(this.path);
     if (isThere && performance.now() < this.#placeholder.keptUntil) return;
     const { tree } = this.copy;
-    const paths = placeholdersOf(
+    const placeholder = placeholdersOf(
       tree,
       this.layout.databases.map(one => pathIn(this.path, one)),
     );
-    if (isThere && paths.join('\0') === this.#placeholder.paths) return;
+    if (isThere && placeholder.join('\0') === this.#placeholder.paths) return;
     await this.#free();
-    makePlaceholder(this.path, paths);
+    this.record.write({ cluster, isFolder: true, placeholder });
+    makePlaceholder(this.path, placeholder);
     const keptUntil = tree.items.size === 0 ? 0 : performance.now() + PLACEHOLDER_MS;
-    this.#placeholder = { paths: paths.join('\0'), keptUntil };
+    this.#placeholder = { paths: placeholder.join('\0'), keptUntil };
   }
 
   unblock(): void {
-    if (!this.record.recorded.isOwn) removePlaceholder(this.path);
+    const { placeholder: _, ...recorded } = this.record.recorded;
+    if (recorded.isOwn) return;
+    this.#removePlaceholder();
+    this.record.write(recorded);
   }
 
   read(source: string, stored: StoredPages): Batch {
@@ -173,29 +188,34 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   async follow(current: () => StoredPages): Promise<void> {
     const { neededBytes, retryAt } = this.#noRoom;
     if (performance.now() < retryAt && lackingBytes(this.copy.root, neededBytes) > 0) return;
-    const noRoom = await this.tryToCopy(() => this.copy.catchUp(current));
+    // The local state may still be behind this node's last epoch.
+    const areStale = current().batch > this.record.batch;
+    const noRoom = await this.tryToCopy(() => this.#ignored.catchUp(current, areStale));
     const next = noRoom === null ? 0 : performance.now() + ROOM_RETRY_MS;
     this.#noRoom = { neededBytes: noRoom?.neededBytes ?? 0, retryAt: next };
   }
 
   async write(stored: StoredPages, cluster: number): Promise<void> {
     if (stored.batch === 0) return this.#writeFirst(stored, cluster);
-    const { copy } = this;
+    const { copy, path } = this;
     await this.#free();
-    // A file that someone has taken out of the copy would otherwise be deleted in the cluster too.
-    copy.checkQuickly();
-    const noRoom = await this.tryToCopy(() => copy.catchUp(() => stored));
+    const noRoom = await this.tryToCopy(async () => {
+      // A file that someone has taken out of the copy would otherwise be deleted in the cluster too.
+      copy.checkQuickly();
+      await this.#ignored.catchUp(() => stored, stored.batch !== this.record.batch);
+      stored.checkIsCurrent();
+      await this.#free();
+      this.record.batch = stored.batch;
+      this.record.write({ cluster, isFolder: true, isOwn: true, since: Date.now() });
+      fs.renameSync(copy.root, path);
+    });
     if (noRoom !== null) throw noRoom;
-    stored.checkIsCurrent();
-    await this.#free();
-    this.record.write({ cluster, isFolder: true, isOwn: true });
     const { tree } = copy;
     copy.distrust(null);
-    fs.renameSync(copy.root, this.path);
     this.written = { stored, tree };
     this.mark = stored;
-    await this.#keepIgnored(tree, stored.batch);
-    lockFolders(this.path, tree);
+    await this.#ignored.keepThoseOf(tree, stored.batch);
+    lockFolders(path, tree);
   }
 
   /** Call it once the folder is watched, and before the application starts. */
@@ -208,6 +228,8 @@ export class LocalFolder extends LocalData implements DatabaseFile {
 
   override reached(batch: number): void {
     super.reached(batch);
+    // From now on the application may delete them.
+    if (this.written !== null && batch > this.written.stored.batch) this.#madeFolders.clear();
     this.onCommitted(batch);
   }
 
@@ -218,6 +240,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     systemFiles.syncDirectorySync(dirname(this.path));
     const left = { ...position, stamp: (await this.#contents()).stamp };
     this.record.write({ cluster: position.cluster, isFolder: true, left });
+    this.written = null;
     return true;
   }
 
@@ -249,46 +272,52 @@ export class LocalFolder extends LocalData implements DatabaseFile {
 
   /** The application begins on the user's empty folders and ignored files. */
   async #writeFirst(stored: StoredPages, cluster: number): Promise<void> {
-    const { path, copy } = this;
-    removePlaceholder(path);
+    const { path } = this;
+    this.#removePlaceholder();
     fs.mkdirSync(path, { recursive: true });
     if ((await this.#contents()).hasData) throw new Error(`something else has written ${path}`);
-    await this.#moveIgnored(copy.root, path);
-    await copy.remove();
+    await this.#ignored.returnToPath();
+    await this.removeCopy();
     const folders = foldersOf(path, this.layout.isIgnored);
-    this.record.write({ cluster, isFolder: true, isOwn: true, folders });
+    this.record.batch = 0;
+    this.record.write({ cluster, isFolder: true, isOwn: true, since: Date.now(), folders });
     this.written = { stored, tree: new Tree() };
     this.mark = null;
   }
 
-  /** The next batch deletes the files that this launcher ignores, so they get a second name first. */
-  async #keepIgnored(tree: Tree, batch: number): Promise<void> {
-    if (this.layout.ignored.length === 0) return;
-    const target = join(this.folder, `ignored-${batch}`);
-    const paths = await paced(linkIgnored(tree, this.path, target, this.layout.isIgnored));
-    if (paths.length === 0) return;
-    this.log(
-      'warn',
-      `--ignore matches ${paths.length} of the cluster's files, such as ${textOfPath(paths[0]!)}. The other nodes lose them once the application serves here. This node keeps them in ${target}, until you remove that`,
-    );
+  /** While the cluster has no data, the path has the user's empty folders, also after a first start that has failed. */
+  async #giveBack(): Promise<void> {
+    const { folders = [] } = this.record.recorded;
+    this.#removePlaceholder();
+    for (const entry of folders) await paced(makeFolder(this.path, entry));
+    if (folders.length > 0) await this.#ignored.returnToPath();
+    this.record.write({ cluster: 0, isFolder: true });
   }
 
   #contents() {
     return paced(contentsOf(this.path, this.layout.isIgnored));
   }
 
-  async #moveIgnored(from: string, to: string): Promise<void> {
-    if (this.layout.ignored.length > 0) await paced(moveIgnored(from, to, this.layout.isIgnored));
+  /** The record keeps its paths until its next change. */
+  #removePlaceholder(): void {
+    const { path, record } = this;
+    if (record.recorded.isOwn) return;
+    removePlaceholder(path, record.recorded.placeholder ?? unrecordedPlaceholder(path));
   }
 
   /** Leaves nothing at the path. */
   async #free(): Promise<void> {
-    removePlaceholder(this.path);
-    await this.#moveIgnored(this.path, this.copy.root);
-    if (statAt(this.path, '') !== null)
-      for (const entry of foldersOf(this.path, () => false).slice(1))
-        this.#madeFolders.set(entry.paths[0]!, entry);
-    await paced(removeEmpty(this.path));
+    const { path } = this;
+    this.#removePlaceholder();
+    if (statAt(path, '') === null) return;
+    await this.#ignored.takeFromPath();
+    const made = foldersOf(path, () => false).slice(1);
+    for (const entry of made) this.#madeFolders.set(entry.paths[0]!, entry);
+    await paced(removeEmpty(path)).catch(async (error: unknown) => {
+      if (!isOfSystem(error)) throw error;
+      // It may have a folder of another user.
+      await this.move('found');
+    });
   }
 }
 

@@ -1,5 +1,8 @@
 // Rule 28: what a standby has at the path of --dir. It is a read-only folder with an empty folder at each of the cluster's
 // first paths. So `mkdir -p` works, and even root can't open the files that a command would look for.
+//
+// The record lists its paths before the first is made, and until the last is removed. So neither a kill nor a `chmod` turns a
+// part of it into folders of the user.
 
 import * as fs from 'node:fs';
 import { locate, type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
@@ -27,20 +30,32 @@ export function placeholdersOf(tree: Tree, databases: readonly Path[]): Path[] {
   return [...paths];
 }
 
-export function isPlaceholder(root: string, path: Path = ''): boolean {
-  const stat = statAt(root, path);
-  return stat?.isDirectory() === true && (Number(stat.mode) & 0o777) === MODE;
-}
-
 export function makePlaceholder(root: string, paths: readonly Path[]): void {
   for (const path of paths) fs.mkdirSync(locate(root, path));
   for (const path of paths) fs.chmodSync(locate(root, path), MODE);
 }
 
 /** Leaves a writable folder, with whatever else is in it. */
-export function removePlaceholder(root: string, path: Path = ''): void {
-  if (!isPlaceholder(root, path)) return;
-  unlock(root, path, statAt(root, path)!);
-  for (const child of listAt(root, path)) removePlaceholder(root, child);
-  if (path !== '' && listAt(root, path).length === 0) fs.rmdirSync(locate(root, path));
+export function removePlaceholder(root: string, paths: readonly Path[]): void {
+  const folders = new Set<Path>();
+  for (const path of paths) {
+    // A link in a folder's place would lead elsewhere.
+    const stat = path === '' || folders.has(parentOf(path)) ? statAt(root, path) : null;
+    if (!stat?.isDirectory()) continue;
+    unlock(root, path, stat);
+    folders.add(path);
+  }
+  for (const path of [...folders].reverse())
+    if (path !== '' && listAt(root, path).length === 0) fs.rmdirSync(locate(root, path));
+}
+
+export function isReadOnly(root: string, path: Path = ''): boolean {
+  const stat = statAt(root, path);
+  return stat?.isDirectory() === true && (Number(stat.mode) & 0o777) === MODE;
+}
+
+/** 0.13 has not recorded its placeholder, whose paths only their mode shows. */
+export function unrecordedPlaceholder(root: string, path: Path = ''): Path[] {
+  if (!isReadOnly(root, path)) return [];
+  return [path, ...listAt(root, path).flatMap(child => unrecordedPlaceholder(root, child))];
 }

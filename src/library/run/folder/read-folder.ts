@@ -2,9 +2,8 @@
 
 import type { Log } from '../../../core/base/log.ts';
 import type { FolderEntry } from '../../sqlite/import-export/folder-entries.ts';
-import { newsAfter } from '../copy/ready-copy.ts';
+import { treeOf } from '../copy/ready-copy.ts';
 import { paced } from '../copy/steps.ts';
-import { Tree } from '../copy/tree.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { writerIn } from '../process/open-files.ts';
 import type { Part } from '../state/page-writer.ts';
@@ -28,9 +27,7 @@ export async function* readFolder(given: FolderSource): AsyncGenerator<Part, voi
     throw new Error(
       `process ${writer.pid} has ${writer.path} open, and its later writes would be lost. Stop it first`,
     );
-  const [entries] = stored.batch === 0 ? [new Map()] : await paced(newsAfter(0, () => stored));
-  const tree = new Tree();
-  for (const [id, entry] of entries) tree.set(id, entry);
+  const tree = await paced(treeOf(stored));
   // An export is private, and the application may run as another user.
   const root = source === layout.path ? undefined : (tree.at('')?.entry as FolderEntry | undefined);
   const reader = new FolderReader({

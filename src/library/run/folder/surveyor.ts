@@ -19,6 +19,9 @@ import type { NextBatch } from './next-batch.ts';
 import type { OpenFiles } from './open-files.ts';
 import type { Change, Watcher } from './watcher.ts';
 
+/** Rule 35: every node must be able to go through the tree, which takes stack. No path within the system's limit has more folders. */
+export const DEPTH_MAX = 2048;
+
 /** The files that only SQLite may open (rule 7). */
 export interface Reserved {
   has(path: Path): boolean;
@@ -146,6 +149,10 @@ export class Surveyor {
   *#examineFolder(path: Path, stat: BigIntStats, why: Change | 'listed'): ReadSteps {
     const { root, batch, watcher, isIgnored } = this.#parts;
     if (isIgnored(parentOf(path))) return this.unname(path);
+    if (path.length > DEPTH_MAX && path.split('/').length > DEPTH_MAX)
+      throw new Error(
+        `${root} has more than ${DEPTH_MAX} folders within each other, which the launcher can't replicate. Let the application limit that`,
+      );
     const access = (path === '' && this.#parts.rootAccess) || accessIn(stat);
     const item = this.#name(path, { kind: 'folder', paths: [path], ...access });
     const hasSameInode = item.inode === inodeOf(stat);

@@ -141,10 +141,9 @@ export class Watcher {
   #watch(key: Path | Item, path: Path, mask: number): void {
     const descriptor = this.#descriptor;
     if (descriptor === null) return;
-    const at = locate(this.#parts.root, path);
     let watch: number;
     try {
-      watch = this.#withinLimits(() => addWatch(descriptor, at, mask));
+      watch = this.#withinLimits(() => addWatch(descriptor, locate(this.#parts.root, path), mask));
     } catch (error) {
       if (path === '' || !hasCode(error, 'ENOENT', 'ENOTDIR')) throw error;
       return this.retire(key);

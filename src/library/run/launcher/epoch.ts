@@ -18,6 +18,7 @@ import { Deposed, PageWriter } from '../state/page-writer.ts';
 import type { RunNode, RunState } from '../state/run-state.ts';
 import { Gate } from './gate.ts';
 import { OpenRequests } from './open-requests.ts';
+import { type RoomParts, roomGuard } from './room-guard.ts';
 import type { LocalRoute } from './route.ts';
 import { withRelease } from './serving-log.ts';
 import type { Application, Exit, Site, StartContext, Unready } from './site.ts';
@@ -38,13 +39,13 @@ export interface LauncherSettings {
   /** The election timeout of Raft. */
   readonly electionMs: number;
   readonly startMs: number;
-  /** Each of the three steps of a stop gets a third. */
+  /** Each of the three steps of a stop gets a third, and the last also what the others have left. */
   readonly stopMs: number;
   /** Returns a string that nobody can guess. */
   newKey(): string;
 }
 
-export interface EpochParts {
+export interface EpochParts extends RoomParts {
   readonly node: RunNode;
   readonly state: RunState;
   readonly site: Site;
@@ -63,10 +64,13 @@ export interface Outcome {
   readonly servedMs: number | null;
   /** Whether the file has exactly the pages of the cluster. */
   readonly isComplete: boolean;
+  /** Rule 37: the application was asked to stop, and may have written more than the cluster has. */
+  readonly isAhead: boolean;
 }
 
 const POLL_MS = 50;
-const LAST_PASS_MS = 100;
+/** The last batch may take until this share of the stop's time has passed. The node's last backup gets the rest. */
+export const LAST_BATCH_SHARE = 5 / 6;
 /** A start that is not ready is logged after this time. The pause then grows, unless the ready path answers otherwise. */
 const PROGRESS = { firstMs: 10_000, growth: 6 };
 /** The probes count against an application's rate limit, which is often 100 requests in 15 minutes. */
@@ -101,6 +105,7 @@ export class Epoch {
   #servesSince: number | null = null;
   #progress: Omit<StartProgress, 'output'>;
   #stopReason: string | null = null;
+  #isAhead = false;
 
   constructor(parts: EpochParts, lock: Lock) {
     this.#parts = parts;
@@ -140,7 +145,7 @@ export class Epoch {
 
   /** Never rejects. */
   async run(): Promise<Outcome> {
-    const { log } = this.#parts;
+    const { site, log } = this.#parts;
     const forget = onAbort(this.#lock.signal, () => this.#ended.abort(new Deposed()));
     let isComplete = false;
     try {
@@ -151,11 +156,13 @@ export class Epoch {
     }
     this.#ended.abort(new Stopped());
     this.#setRoute(null);
+    const isAhead = this.#isAhead;
+    if (isAhead) site.file.markAhead();
     const { servedMs } = this;
     const failure = this.#failure();
     await this.#application?.close().catch(error => log('error', messageOf(error)));
     forget();
-    return { failure, servedMs, isComplete };
+    return { failure, servedMs, isComplete, isAhead };
   }
 
   #failure(): Outcome['failure'] {
@@ -179,11 +186,14 @@ export class Epoch {
     const { signal } = this.#ended;
     const [epoch, begunAt] = [this.#lock.token, clock.now()];
     const writer = await PageWriter.claim(state, { cluster: node.cluster, epoch }, signal);
+    writer.beforePart = roomGuard(this.#parts);
     await this.#parts.prepare(writer);
     const stored = storedFile(state, writer.pointer, signal);
     await site.file.write(stored, node.cluster);
-    writer.onBatch = batch => site.file.reached(batch);
-    writer.onBatch(writer.pointer.batch);
+    site.file.reached(writer.pointer.batch);
+    writer.onBatch = batch => {
+      if (!signal.aborted) site.file.reached(batch);
+    };
     signal.throwIfAborted();
     const application = await site.start();
     this.#application = application;
@@ -320,26 +330,33 @@ export class Epoch {
   async #finish({ gate, requests, epoch }: LocalRoute): Promise<void> {
     const { state, settings, clock, log } = this.#parts;
     const stepMs = settings.stopMs / 3;
-    const within = (work: Promise<unknown>) => this.#unlessEnded(waitAtMost(clock, stepMs, work));
+    const lastBatchUntil = clock.now() + LAST_BATCH_SHARE * settings.stopMs;
+    const within = (ms: number, work: Promise<unknown>) =>
+      this.#unlessEnded(waitAtMost(clock, ms, work));
     this.#setRoute(null);
     state.change(stoppedServing(epoch, this.#stopReason), this.#ended.signal).catch(() => {});
-    await within(Promise.all([requests.finished(), this.#recordAccess().catch(() => {})]));
+    await within(stepMs, Promise.all([requests.finished(), this.#recordAccess().catch(() => {})]));
     requests.cut('endless');
+    // The rest of a crash is taken back, as after a kill.
+    this.#isAhead = this.#exit === null;
     await this.#unlessEnded(this.#application!.stop(stepMs));
     let isReplicated = false;
-    const last = Promise.all([gate.passLast(), requests.finished()]);
-    const again = async (): Promise<void> => {
+    const last = async (): Promise<void> => {
+      const answered = waitAtMost(clock, stepMs, requests.finished());
+      await gate.passLast();
+      this.#isAhead = false;
+      await answered;
+      // An operator's command may have written meanwhile.
       await gate.pass();
       isReplicated = true;
     };
-    await within(last);
-    // An operator's command may have written meanwhile.
-    await this.#unlessEnded(waitAtMost(clock, LAST_PASS_MS, again()));
+    await within(Math.max(stepMs + POLL_MS, lastBatchUntil - clock.now()), last());
     if (isReplicated) return;
-    log(
-      'warn',
-      'the last writes of the application were not replicated in time. No client has seen them',
-    );
+    if (!this.#isAhead)
+      log(
+        'warn',
+        'the last writes of the application were not replicated in time. No client has seen them',
+      );
     throw new Stopped();
   }
 

@@ -5,6 +5,8 @@ import type { EpochParts } from './epoch.ts';
 import type { FileKeeper } from './file-keeper.ts';
 
 const CHECK_MS = 1000;
+/** A copy that has not been up to date for this long no longer counts. */
+const CURRENT_MS = 10_000;
 
 export class FileChecks {
   /** The check in progress. It never rejects. */
@@ -13,10 +15,20 @@ export class FileChecks {
   readonly #parts: Pick<EpochParts, 'clock' | 'log'>;
   #dueAt = 0;
   #problem: string | null = null;
+  /** The beginning of the last check that has succeeded, or else of the first one. Null until that has begun. */
+  #currentAt: number | null = null;
 
   constructor(keeper: FileKeeper, parts: Pick<EpochParts, 'clock' | 'log'>) {
     this.#keeper = keeper;
     this.#parts = parts;
+  }
+
+  /** Rule 39: the reason why this node could not take over at once, or null. */
+  get unreadyText(): string | null {
+    if (this.#problem !== null) return `Its last check has failed: ${this.#problem}.`;
+    const ageMs = this.#parts.clock.now() - (this.#currentAt ?? Infinity);
+    if (ageMs < CURRENT_MS) return null;
+    return `It has been comparing or updating its copy for more than ${CURRENT_MS / 1000} s.`;
   }
 
   /** Returns whether a check has begun. @param isUrgent It begins before its time, unless the last one has failed. */
@@ -24,7 +36,11 @@ export class FileChecks {
     const { clock, log } = this.#parts;
     const isDue = clock.now() >= this.#dueAt || (isUrgent && this.#problem === null);
     if (!isDue || this.pending !== null || signal.aborted) return false;
+    const begunAt = clock.now();
+    this.#currentAt ??= begunAt;
     const checked = (problem: string | null): void => {
+      // A long check has left the batches of its time to the next one.
+      if (problem === null) this.#currentAt = begunAt;
       if (problem !== null && problem !== this.#problem) log('error', problem);
       this.#problem = problem;
       this.pending = null;
@@ -37,7 +53,10 @@ export class FileChecks {
     return true;
   }
 
-  makeDue(): void {
+  /** Call it after an epoch, whose data is the next copy. */
+  restart(): void {
+    this.#problem = null;
+    this.#currentAt = null;
     this.#dueAt = 0;
   }
 }

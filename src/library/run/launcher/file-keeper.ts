@@ -77,15 +77,9 @@ export class FileKeeper {
           'info',
           `the data is replicated, and the original is now ${await file.move('original')}`,
         );
+        this.#keepIgnored(writer);
       }
-    } else if (action === 'adopt') {
-      const kept = await this.#replaceWith(file.path, writer);
-      await file.move('ready');
-      log(
-        'info',
-        `${file.path} is newer than the node's copy, and is adopted. The previous data is in ${kept}`,
-      );
-    }
+    } else if (action === 'adopt') await this.#adopt(writer);
     await this.#replace(writer);
   }
 
@@ -112,6 +106,29 @@ export class FileKeeper {
     log('info', `${file.path} is a complete ${file.isFolder ? 'folder' : 'SQLite file'} again`);
   }
 
+  /**
+   * Rule 37: the application has written at an orderly end, and its last batch has not come in time. A cluster of one adopts that
+   * data at its next start. Resolves to the path to which it is set aside otherwise.
+   */
+  async keepUnreplicated(): Promise<string | null> {
+    const { node, state, file, log } = this.#parts;
+    // The batch that was in flight may still commit.
+    const position = { cluster: node.cluster, batch: state.pointer.batch + 1 };
+    if (node.members.list().length === 1 && (await file.leave(position))) {
+      log(
+        'warn',
+        `the application's last writes are in ${file.path}, and are replicated and backed up at its next start`,
+      );
+      return null;
+    }
+    const target = await file.move('found');
+    log(
+      'error',
+      `the application's last writes were not replicated in time, so the cluster goes on without them. No client has seen them. They are in ${target}, which \`kontiki replace\` can load in place of the cluster's data. If the application saves much at its end, raise --stop-timeout`,
+    );
+    return target;
+  }
+
   /** For a stop that can't wait for leave(). Rule 17: only the placeholder goes, and data stays as it is. */
   abandon(): void {
     try {
@@ -127,7 +144,7 @@ export class FileKeeper {
     if (refusal !== null) throw refusal;
   }
 
-  #current(signal: AbortSignal): StoredPages {
+  #current(signal?: AbortSignal): StoredPages {
     const { state } = this.#parts;
     const { pointer } = state;
     this.#checkKind(pointer);
@@ -136,7 +153,9 @@ export class FileKeeper {
 
   async #facts(): Promise<FileFacts> {
     const { node, state, file } = this.#parts;
-    const found = await file.find();
+    let found = await file.find();
+    if (found.kind === 'foreign' && (await file.hasOnlyOwn?.(this.#current())))
+      found = { ...found, kind: 'own' };
     const { pointer } = state;
     this.#checkKind(pointer);
     const position = { cluster: node.cluster, batch: pointer.batch };
@@ -163,11 +182,16 @@ export class FileKeeper {
 
   /** A failure leaves the data as it was, so the start goes on. */
   async #replace(writer: PageWriter): Promise<void> {
+    const { node, state, file } = this.#parts;
     const { replacement } = this;
     if (replacement === null) return;
     this.replacement = null;
     try {
-      replacement.resolve(await this.#replaceWith(replacement.source, writer));
+      const stored = storedFile(state, writer.pointer);
+      const kept = stored.batch === 0 ? null : await file.keep(stored);
+      // A replacement leaves the mode as it was.
+      await writer.write(this.#read(replacement.source, writer), replacing(node.id, false));
+      replacement.resolve(kept);
       this.#parts.log('warn', `the data was replaced with ${replacement.source}`);
     } catch (error) {
       replacement.reject(writer.isInDoubt ? new MayHaveCommitted(messageOf(error)) : error);
@@ -177,14 +201,24 @@ export class FileKeeper {
     }
   }
 
-  async #replaceWith(source: string, writer: PageWriter): Promise<string | null> {
-    const { node, state, file } = this.#parts;
+  /** Rules 16 and 36: the previous data is kept, unless the data at the path has all of it, or is the application's own later state. */
+  async #adopt(writer: PageWriter): Promise<void> {
+    const { state, file, log } = this.#parts;
     const stored = storedFile(state, writer.pointer);
-    const kept = stored.batch === 0 ? null : await file.keep(stored);
-    // A replacement leaves the mode as it was.
-    const access = source === file.path ? file.access() : undefined;
-    await writer.write(this.#read(source, writer), withAccess(access, replacing(node.id, false)));
-    return kept;
+    const losesNothing = (await file.find()).kind === 'own' || (await file.hasAllOf(stored));
+    const kept = losesNothing ? '' : `. The previous data is in ${await file.keep(stored)}`;
+    await writer.write(
+      this.#read(file.path, writer),
+      withAccess(file.access(), roster => roster),
+    );
+    await file.move('ready');
+    this.#keepIgnored(writer);
+    log('info', `${file.path} is newer than the node's copy, and is adopted${kept}`);
+  }
+
+  /** Rule 34: the ignored files that came with the data belong to its batch. */
+  #keepIgnored({ pointer }: PageWriter): void {
+    this.#parts.file.reached(pointer.batch);
   }
 
   #read(source: string, writer: PageWriter): ReturnType<DatabaseFile['read']> {

@@ -29,6 +29,7 @@ import {
   isCutOff,
   isProven,
   keepsElection,
+  leavesToOthers,
   mayRun,
   retryDelayMs,
   STABLE_MS,
@@ -36,9 +37,17 @@ import {
 } from '../decisions/succession.ts';
 import { otherKindOf, RunState, UnusableState } from '../state/run-state.ts';
 import { ElectionChores } from './election-chores.ts';
-import { ELECTION, Epoch, type EpochParts, leaseMsOf, type Outcome } from './epoch.ts';
+import {
+  ELECTION,
+  Epoch,
+  type EpochParts,
+  LAST_BATCH_SHARE,
+  leaseMsOf,
+  type Outcome,
+} from './epoch.ts';
 import { FileChecks } from './file-checks.ts';
 import { FileKeeper } from './file-keeper.ts';
+import { awaitLastBatch } from './last-batch.ts';
 import { problemsOf, statusOf } from './launcher-status.ts';
 import { PlaceRecord } from './place-record.ts';
 import { PortChecks, type PortChecksParts } from './port-checks.ts';
@@ -97,6 +106,10 @@ export class Launcher implements Router {
   #heldAt: number;
   /** The file at the path has exactly the pages of the cluster. */
   #isComplete = false;
+  /** Rule 37: the end of an epoch during the stop has left data, which was set aside to this path unless it is null. */
+  #unreplicated: { readonly setAside: string | null } | null = null;
+  /** It never rejects. */
+  #keeping: Promise<void> | null = null;
   #isOnTrial = false;
   #failures = 0;
   #crashedAt = -Infinity;
@@ -120,6 +133,7 @@ export class Launcher implements Router {
         await this.#keeper.prepare(writer);
       },
       routeChanged: () => this.onTick(),
+      diskOf: id => this.reporter.diskOf(id),
     };
     this.reporter = new Reporter(
       { ...given, state, clock },
@@ -188,6 +202,7 @@ export class Launcher implements Router {
           this.#parts.clock.now() - this.#crashedAt < STABLE_MS &&
           `It has failed ${this.#failures} times in a row on this node.`,
       ),
+      ...localProblem('COPY_NOT_READY', this.#state.kind !== 'running' && this.#checks.unreadyText),
       ...localProblem('PORT_BLOCKED', unreached.length > 0 && unreached.join(' ')),
     ];
   }
@@ -229,18 +244,31 @@ export class Launcher implements Router {
     return transfer(this.#parts, to, this.#stopping.signal);
   }
 
-  /** Ends the application and leaves the election. Requests are routed until close(). */
-  async stop(): Promise<void> {
+  /**
+   * Ends the application and leaves the election. Requests are routed until close().
+   * Resolves to the path to which the application's last writes were set aside, or to null.
+   */
+  async stop(): Promise<string | null> {
+    const { clock, settings } = this.#parts;
+    const until = clock.now() + LAST_BATCH_SHARE * settings.stopMs;
+    const hasRun = this.#state.kind === 'running';
     this.#stopping.abort(new Error('the launcher stops'));
     this.#keeper.replacement?.reject(this.#stopping.signal.reason);
     this.#withdraw('its node stops');
+    await Promise.all([this.#leave(), hasRun || awaitLastBatch(this.#parts, until)]);
+    return this.#unreplicated?.setAside ?? null;
+  }
+
+  async #leave(): Promise<void> {
     const { clock, settings, log } = this.#parts;
     const ended = 'campaign' in this.#state ? this.#state.campaign.ended : null;
     // Without a quorum, the election can't be released.
     await waitAtMost(clock, settings.stopMs, Promise.all([ended, this.#checks.pending]));
+    await this.#keeping;
     if (!this.#isRegistered || this.#state.kind === 'running' || this.#checks.pending !== null)
       return this.#keeper.abandon();
     this.#state = { kind: 'stopped' };
+    if (this.#unreplicated !== null) return;
     await this.#keeper.leave(this.#isComplete).catch(error => log('error', messageOf(error)));
   }
 
@@ -269,6 +297,10 @@ export class Launcher implements Router {
     const state = this.#state;
     if (state.kind !== 'running' || !this.#isOnTrial || this.#failures < 2) return false;
     return (state.epoch.servedMs ?? 0) < STABLE_MS;
+  }
+
+  get #lacksCopy(): boolean {
+    return this.#checks.unreadyText !== null || this.#parts.site.file.lacksRoom !== null;
   }
 
   get #queue(): readonly Candidate[] {
@@ -362,7 +394,10 @@ export class Launcher implements Router {
 
   #decide(): void {
     const [state, facts] = [this.#state, this.#facts()];
-    const isWilling = !this.#stopping.signal.aborted && this.#parts.clock.now() >= this.#retryAt;
+    const isWilling =
+      !this.#stopping.signal.aborted &&
+      this.#parts.clock.now() >= this.#retryAt &&
+      !(this.#lacksCopy && leavesToOthers(facts));
     switch (state.kind) {
       case 'standby':
         // Rule 20: requests would wait for the rest of this node's copy.
@@ -433,10 +468,21 @@ export class Launcher implements Router {
     this.reporter.starts += 1;
     const outcome = await epoch.run();
     this.#isComplete = outcome.isComplete;
-    await this.#record(outcome, epoch.output);
+    this.#keeping = outcome.isAhead ? this.#keepUnreplicated() : null;
+    await Promise.all([this.#keeping, this.#record(outcome, epoch.output)]);
     this.#state = { kind: 'campaigning', campaign };
     this.#chores.ended(lock.token);
-    this.#checks.makeDue();
+    this.#checks.restart();
+  }
+
+  /** After a failure the data stays at its path, from which the next check sets it aside. */
+  async #keepUnreplicated(): Promise<void> {
+    const { site, log } = this.#parts;
+    const setAside = await this.#keeper.keepUnreplicated().catch(error => {
+      log('error', messageOf(error));
+      return site.file.path;
+    });
+    if (this.#stopping.signal.aborted) this.#unreplicated = { setAside };
   }
 
   /** The election is still held, so that a failed release does not take over again. */

@@ -16,6 +16,7 @@ import type {
   ApplicationTotals,
 } from '../../node/observed/application-reporter.ts';
 import type { Epoch, EpochParts } from './epoch.ts';
+import type { Measured } from './room-guard.ts';
 
 /** The measurements of the launcher's proxy and its machine. */
 export interface Gauges {
@@ -46,6 +47,8 @@ interface Reading extends RequestCounts {
 
 const WINDOW_MS = 60_000;
 const READ_EVERY_MS = 1000;
+/** The disk of a node that has been silent for longer may have got room. */
+const DISK_KNOWN_MS = 30_000;
 
 export class Reporter implements ApplicationReporter {
   starts = 0;
@@ -56,6 +59,7 @@ export class Reporter implements ApplicationReporter {
   /** The number of the last batch; null before the first reading. */
   #batch: number | null = null;
   #readings: readonly Reading[] = [];
+  #peers: ReadonlyMap<NodeId, Measured | undefined> = new Map();
   #outputs: readonly FailureOutput[] = [];
   /** Kept apart, because the roster has this node's failure only a moment later. */
   #lastOutput: FailureOutput | null = null;
@@ -120,7 +124,15 @@ export class Reporter implements ApplicationReporter {
     return { ...failure, ...key };
   }
 
+  /** Rule 38. */
+  diskOf(id: NodeId): Measured | undefined {
+    const { node, gauges } = this.#parts;
+    return id === node.id ? { freeBytes: gauges.freeBytes } : this.#peers.get(id);
+  }
+
   heard(statuses: readonly ReceivedStatus[]): void {
+    const recent = statuses.filter(({ ageMs }) => ageMs < DISK_KNOWN_MS);
+    this.#peers = new Map(recent.map(({ status }) => [status.id, status.launcher]));
     const theirs = statuses.flatMap(({ status }) => status.launcher?.outputs ?? []);
     this.#outputs = this.#wanted([...this.#outputs, ...theirs]);
   }

@@ -50,7 +50,7 @@ export interface Site {
   start(): Promise<Application>;
 }
 
-/** A single file, or a folder. Its calls come one at a time, and except for access(), costliestPaths() and reached() never while an application runs. */
+/** A single file, or a folder. Its calls come one at a time, and except for access(), costliestPaths(), reached() and markAhead() never while an application runs. */
 export interface DatabaseFile {
   readonly path: string;
   /** The folder with the launcher's records and the files that it has moved. */
@@ -61,6 +61,10 @@ export interface DatabaseFile {
   /** Those that the running epoch has found in a folder. */
   readonly problems?: { readonly all: readonly LocalProblem[] };
   find(): Found | Promise<Found>;
+  /** Rule 36: whether data that find() calls foreign is still that of the launcher's last epoch, with other times. */
+  hasOnlyOwn?(stored: StoredPages): Promise<boolean>;
+  /** Rule 36: whether the data at the path has all the bytes of `stored`. */
+  hasAllOf(stored: StoredPages): Promise<boolean>;
   /** Undefined if no single file is at the path. */
   access(): FileAccess | undefined;
   /** Identifies the contents of the file that was found. */
@@ -88,6 +92,8 @@ export interface DatabaseFile {
   write(stored: StoredPages, cluster: number): Promise<void>;
   /** Records that the launcher's own file has this batch. Never throws. */
   reached(batch: number): void;
+  /** Rule 37: records that it has writes which are in no batch. Never throws. */
+  markAhead(): void;
   /** Rule 16: hands the launcher's own file over to the user. Returns false if it is not complete. */
   leave(position: Position): Promise<boolean>;
 }

@@ -52,6 +52,8 @@ export class PageWriter {
   /** True from the proposal of a batch's last part until it is known to be committed. */
   isInDoubt = false;
   onBatch: (batch: number) => void = () => {};
+  /** Gets the bytes of each part before it is sent, and may throw. */
+  beforePart: (bytes: number) => void = () => {};
   readonly #state: RunState;
   readonly #signal: AbortSignal;
   #pointer: Pointer;
@@ -101,6 +103,7 @@ export class PageWriter {
     const number = this.#pointer.batch + 1;
     let isStaged = false;
     for await (const { pages, size, shrinks = false, mustLand } of batch) {
+      this.beforePart(pages.reduce((sum, [, bytes]) => sum + bytes.length, 0));
       if (size !== undefined) {
         const end = this.#endOf(size, isStaged || shrinks);
         this.isInDoubt = true;

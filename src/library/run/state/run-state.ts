@@ -27,6 +27,7 @@ import type { SqlDraft } from '../../sqlite/machine/drafts.ts';
 import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
 import { backupRefusalOf, type DataKind, refusalOf } from '../decisions/data-kind.ts';
 import { EMPTY_ROSTER, type Roster, type RosterChange } from '../decisions/roster.ts';
+import { PAGES } from './tidying.ts';
 
 export type RunNode = KontikiNode<SqliteDatabase>;
 
@@ -36,6 +37,7 @@ export class UnusableState extends Error {}
 const RETRY_MS = 20;
 const ROSTER_TABLE = 'CREATE TABLE kontiki_run_roster (json TEXT)';
 const READ_ROSTER = 'SELECT json FROM kontiki_run_roster';
+const COUNT_ROWS = `SELECT count(*) AS count FROM ${PAGES}`;
 const TABLES = `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB '_kontiki*'`;
 const OF_LIBRARY =
   'the data directory or the backup belongs to a program that uses Kontiki as a library or a preload. Write its database to a file with `kontiki backup export`, put that file at the path of --file, and use a new data directory and backup location. After a preload, its numbers may need a correction (docs/operate/from-preload.md).';
@@ -53,6 +55,11 @@ export class RunState {
   /** Like all local reads, it needs a completed open(), and throws while the node is out of service. */
   get pointer(): Pointer {
     return this.#read(db => db.prepare<Pointer>(READ_POINTER).get()!);
+  }
+
+  /** With the staged ones. It reads a whole index. */
+  get rowCount(): number {
+    return this.#read(db => db.prepare<{ count: number }>(COUNT_ROWS).get()!.count);
   }
 
   get clusterFormat(): number {

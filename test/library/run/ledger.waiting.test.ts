@@ -1,11 +1,12 @@
 // Clients add to counters and read them through all nodes of `kontiki run`, while real processes fail. Their histories must
-// be linearizable. The counters are rows, a file and uploads. CI has each fault once, and the proof several times, with a
+// be linearizable. The counters are rows, a file and uploads, and the folder may have no other name. A start script changes its
+// modes and owners. CI has each fault once, and the proof several times, with a
 // real full disk, and also for a single file.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Operation } from '../../../src/verify/check/history.ts';
 import {
@@ -34,8 +35,35 @@ const CALL_MS = 3000;
 const THINK_MS = IS_PROOF ? 15 : 40;
 const GOOD: Start = { flags: ['--release', 'good'] };
 
+const OWNER = process.getuid?.() === 0 ? 1 : process.getuid?.();
+const START_SCRIPT = `mkdir -p app; chmod -R u+w,g+w app; chown -R ${OWNER} app; mkdir -p app/made; exec "$@"`;
+/** The application lists its folder between two requests. */
+const LIST = `return [db.prepare("SELECT value FROM counters WHERE name = 'uploads'").get()?.value ?? 0,
+  fs.readdirSync(process.env.DATA, { recursive: true })
+    .map(name => name + (fs.lstatSync(process.env.DATA + '/' + name).isDirectory() ? '/' : ''))]`;
+
+/** A kill may have ended an addition halfway. */
+async function strayNamesAt(member: Member): Promise<string[]> {
+  const [n, names] = await member.call('eval', LIST);
+  const uploads = [n - 2, n - 1, n, n + 1].map(one => `uploads/${one}`);
+  const database = ['data.db', 'data.db-wal', 'data.db-shm'];
+  const known = [...database, 'count', 'next', 'made/', 'uploads/', ...uploads];
+  return names.filter((name: string) => !known.includes(name));
+}
+
 const FAULTS: Record<string, Fault> = {
   ...PROCESS_FAULTS,
+  async 'a kill during a stop'(active, cluster) {
+    active.process.kill('SIGTERM');
+    // The next moments are those in which it makes and removes its placeholder.
+    const path = [join(active.folder, 'app/data.db'), active.file];
+    const isFolder = (one: string) => statSync(one, { throwIfNoEntry: false })?.isDirectory();
+    const spinsUntil = Date.now() + 5000;
+    await active.logs('the application stops');
+    while (Date.now() < spinsUntil && !path.some(isFolder)) await nextTurn();
+    await restart(active, 'SIGKILL');
+    await cluster.active();
+  },
   async 'a frozen launcher'(active, cluster) {
     active.process.kill('SIGSTOP');
     await cluster.active(cluster.others(active)).finally(() => active.process.kill('SIGCONT'));
@@ -97,7 +125,11 @@ async function verdictAfter(faults: readonly string[], start: Start, kind: keyof
   const names = NAMES[kind];
   await using cluster: Launchers = await Launchers.create(3, ({ folder }) => ({
     ...start,
-    ...(kind === 'folder' && { dir: join(folder, 'app'), file: join(folder, 'app/data.db') }),
+    ...(kind === 'folder' && {
+      dir: join(folder, 'app'),
+      file: join(folder, 'app/data.db'),
+      before: ['sh', '-c', START_SCRIPT, 'sh'],
+    }),
     env: { ...start.env, KONTIKI_BACKUP: join(cluster.folder, 'backups') },
   }));
   mkdirSync(join(cluster.folder, 'backups'));
@@ -145,13 +177,16 @@ async function verdictAfter(faults: readonly string[], start: Start, kind: keyof
       () => `no progress before ${name}\n${cluster.logs}`,
     );
     await Promise.all(cluster.members.map(member => member.ready()));
-    await FAULTS[name]!(await cluster.active(), cluster, control);
+    const active = await cluster.active();
+    if (kind === 'folder') expect(await strayNamesAt(active), `before ${name}`).toEqual([]);
+    await FAULTS[name]!(active, cluster, control);
   }
   isDone = true;
   await Promise.all(clients);
   await restart(await cluster.active(), 'SIGKILL');
   const last = await cluster.active();
   for (const name of names) expect(await call(last, { kind: 'get', name }, 60_000)).toBe('ok');
+  if (kind === 'folder') expect(await strayNamesAt(last)).toEqual([]);
   expect(await last.call('sql', 'PRAGMA integrity_check')).toEqual([{ integrity_check: 'ok' }]);
   return checkLinearizable<number, Input, CounterOutput>(history, {
     ...counterModel(),

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { DevCluster } from '../../../../src/library/node/dev/dev-cluster.ts';
 import { systemSurroundings } from '../../../../src/library/node/open/system-surroundings.ts';
+import { removeAt } from '../../../../src/library/run/copy/disk.ts';
 import { Gate } from '../../../../src/library/run/launcher/gate.ts';
 import type { Changes } from '../../../../src/library/run/launcher/site.ts';
 import { storedFile } from '../../../../src/library/run/launcher/stored-file.ts';
@@ -23,17 +24,21 @@ export async function oneNode(parent = tmpdir()) {
     { machine: oneWriterDatabase, logger },
     { ...systemSurroundings, schedule: setImmediate },
   );
-  onTestFinished(async () => {
+  const close = async () => {
+    if (!fs.existsSync(folder)) return;
     await cluster.close();
-    fs.rmSync(folder, { recursive: true });
-  });
+    Array.from(removeAt(folder));
+  };
+  onTestFinished(close);
   await cluster.start();
   const node = cluster.node(1);
   const state = new RunState(node);
   await state.open(roster => roster, NEVER);
   let epoch = 0;
   return {
-    ...{ folder, state },
+    folder,
+    state,
+    [Symbol.asyncDispose]: close,
     claim: () => PageWriter.claim(state, { cluster: 1, epoch: ++epoch }, NEVER),
     current: () => storedFile(state, state.pointer),
     rows: (where: string) =>

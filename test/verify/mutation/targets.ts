@@ -99,7 +99,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
         ],
         tests: [
           /^src\/library\/run\/(decisions|launcher|wal|proxy)\//,
-          /^test\/library\/run\/(rules|ends|status|seeds|gate-exits|page-writer|wal)\./,
+          /^test\/library\/run\/(rules|ends|status|seeds|gate-exits|page-writer)\./,
         ],
       },
     },

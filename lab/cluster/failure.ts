@@ -100,6 +100,7 @@ export const RULE_OF = {
   valueNotWritten: 'linearizability',
   writeRepeated: 'once',
   writeMissing: 'linearizability',
+  equalWriteMissing: 'linearizability',
   notLinearizable: 'linearizability',
   historyUndecided: 'linearizability',
   operationStuck: 'clients',
@@ -174,7 +175,6 @@ export interface Cause {
 export interface ShownOperation extends LabOperation {
   /** The committed entries that are known to hold the operation. */
   readonly indexes?: readonly number[];
-  readonly answeredBy?: string;
 }
 
 export interface Failure {

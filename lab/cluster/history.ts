@@ -27,10 +27,12 @@ export interface Contradiction {
   readonly get: ClientOperation;
   /** A part of the result that no client has written to the key. */
   readonly foreign: string | undefined;
-  /** A write whose value is in the result more than once. */
+  /** A write whose value is in the result more often than it was written. */
   readonly repeated: ClientOperation | undefined;
-  /** A write that had returned before the get was called, and whose value is not in the result. */
+  /** A write that had returned before the get was called, and whose value is not in the result, or too rarely. */
   readonly missing: ClientOperation | undefined;
+  /** The number of writes with the value of `missing` that had returned before the get was called. */
+  readonly equalWrites: number;
 }
 
 export class History {
@@ -67,25 +69,30 @@ export class History {
   /** For a get whose result was illegal. */
   contradiction(get: ClientOperation): Contradiction {
     const all = this.#byKey.get(get.input.key)!;
+    // A result does not show which of two equal writes it has, so they are kept or left out together.
+    const groups = [...Map.groupBy(all.keys(), i => writtenBy(all[i]!) || i).values()];
+    const indexesIn = (kept: Iterable<number>): number[] => [...kept].flatMap(i => groups[i]!);
     const isIllegal = (kept: ReadonlySet<number>): boolean =>
-      verdictOn(restricted(all, kept)) === 'illegal';
-    const operations = reduce([...all.keys()], isIllegal).map(i => all[i]!);
+      verdictOn(restricted(all, new Set(indexesIn(kept)))) === 'illegal';
+    const smallest = indexesIn(reduce([...groups.keys()], isIllegal));
+    const operations = all.filter((_, i) => smallest.includes(i));
     const parts = partsOf(get);
     const countOf = (write: ClientOperation): number =>
       parts.filter(part => part === writtenBy(write)).length;
     const writes = operations.filter(one => writtenBy(one) !== null);
+    const equalTo = (write: ClientOperation): ClientOperation[] =>
+      writes.filter(one => writtenBy(one) === writtenBy(write));
     const last = writes.at(-1);
+    const returned = last ? equalTo(last).filter(one => one.returnTime < get.callTime) : [];
     const isMissing =
-      last !== undefined &&
-      writtenBy(last) !== '' &&
-      last.returnTime < get.callTime &&
-      countOf(last) === 0;
+      last !== undefined && writtenBy(last) !== '' && countOf(last) < returned.length;
     return {
       operations,
       get,
       foreign: parts.find(part => !all.some(one => writtenBy(one) === part)),
-      repeated: writes.find(write => countOf(write) > 1),
-      missing: isMissing ? last : undefined,
+      repeated: writes.find(write => countOf(write) > equalTo(write).length),
+      missing: isMissing ? returned.at(-1) : undefined,
+      equalWrites: returned.length,
     };
   }
 
@@ -122,7 +129,7 @@ function writtenBy({ input }: KvOperation): string | null {
   return input.kind === 'get' ? null : input.value;
 }
 
-/** Splits a result into the values of single writes. The scenarios write each value but '' once, and end it with `;`. */
+/** Splits a result into the values of single writes. The scenarios end each value but '' with `;`. */
 function partsOf({ output }: KvOperation): string[] {
   return output ? output.split(/(?<=;)/) : [];
 }

@@ -10,6 +10,8 @@ import type { ServerView } from './server.ts';
 /** Below the number of steps that the playground reads. */
 const LINES_MAX = 90_000;
 const PRINT_LENGTH_MAX = 300;
+/** Longer than the label of any client's operation. */
+const COMMAND_LENGTH_MAX = 200;
 
 type Entry = readonly [term: number, command: string];
 
@@ -98,7 +100,7 @@ export class Recorder {
     const log = Array.from({ length: view.lastIndex }, (_, i): Entry => {
       if (i < view.snapshotIndex) return this.#committed[i] ?? known?.[i] ?? [0, ''];
       const { term, command } = view.entryAt(i + 1);
-      return [term, this.#cluster.labelOf(command).slice(0, 24).replace(/\.+$/, '')];
+      return [term, shownCommand(this.#cluster.labelOf(command))];
     });
     this.#committed.push(...log.slice(this.#committed.length, view.commitIndex));
     this.#logs[id] = log;
@@ -109,6 +111,12 @@ export class Recorder {
     const same = first === -1 ? log.length : first;
     return { from: same + 1, entries: log.slice(same) };
   }
+}
+
+/** The scenarios of part 2 pad their commands with dots. */
+function shownCommand(label: string): string {
+  const text = label.slice(0, COMMAND_LENGTH_MAX + 1).replace(/\.+$/, '');
+  return text.length > COMMAND_LENGTH_MAX ? `${text.slice(0, -1)}…` : text;
 }
 
 function stateOf({ role, term, votedFor, commitIndex, lastApplied }: ServerView) {

@@ -39,6 +39,9 @@ export abstract class ServiceLab<S extends Server = Server> extends RaftLab<S> {
   /** Returns the approximate bytes in each part of a running server's service. */
   abstract memoryOf(id: number): ReadonlyMap<string, number>;
 
+  /** Lets the requests that wait at a server outlast their timeouts, until the returned function is called. */
+  abstract holdTimeouts(server: number, clients: readonly Client[]): () => void;
+
   protected abstract createClient(process: Process, link: ClientLink): Perform;
 
   /** Returns a new client, which is on the side of the server `near` in a partition. */
@@ -102,7 +105,7 @@ export abstract class ServiceLab<S extends Server = Server> extends RaftLab<S> {
   }
 
   protected contradicted(contradiction: Contradiction): Failure {
-    const { get, foreign, repeated, missing } = contradiction;
+    const { get, foreign, repeated, missing, equalWrites } = contradiction;
     const operations = this.history.shown(contradiction);
     const failure = (kind: Failure['kind'], details = {}): Failure => ({
       kind,
@@ -112,6 +115,8 @@ export abstract class ServiceLab<S extends Server = Server> extends RaftLab<S> {
     });
     if (foreign !== undefined) return failure('valueNotWritten', { value: quoted(foreign) });
     if (repeated !== undefined) return failure('writeRepeated', { write: callText(repeated) });
+    if (missing !== undefined && equalWrites > 1)
+      return failure('equalWriteMissing', { write: callText(missing), count: equalWrites });
     if (missing !== undefined) return failure('writeMissing', { write: callText(missing) });
     return failure('notLinearizable');
   }

@@ -21,6 +21,11 @@ export class KontikiServiceLab extends ServiceLab<KontikiServer> {
     return new Map([['snapshot', this.server(id).snapshotBytes]]);
   }
 
+  /** Kontiki's requests time out by the clock of its Raft, which must go on. */
+  holdTimeouts(): () => void {
+    return () => {};
+  }
+
   protected createClient(process: Process, link: ClientLink): Perform {
     const client = new KvClient(this, process, link);
     return ({ input }) =>

@@ -1,20 +1,19 @@
 // Part 3A: a linearizable key/value service (§8). The lab checks the result of each get, so a scenario only has to
-// read. Each value but '' is written once and ends with `;`, by which a failure is traced to single writes.
+// read. Each value but '' ends with `;`, and only `equal-operations` repeats one. So a failure is traced to single writes.
 
 import { DISTANT, LOSSY } from '../cluster/network.ts';
 import { QUIET_MS } from '../cluster/raft-lab.ts';
 import type { Client, Script, ServiceLab } from '../cluster/service-lab.ts';
 import { type ServiceScenario, SLOW_DISKS } from './scenario.ts';
 import {
-  appendEverywhere,
   appendUnanswered,
   HOSTILE_DISKS,
   load,
   manyClients,
-  replaceEntry,
   useSharedKey,
   writeLatency,
 } from './service-load.ts';
+import { deposedLeader, equalOperations, leadsAgain } from './service-replaced.ts';
 import { unusualStrings } from './service-strings.ts';
 
 /** Each operation on new and on written keys, without faults. */
@@ -101,31 +100,6 @@ async function staleLeader(lab: ServiceLab): Promise<void> {
   await lab.join([reading]);
 }
 
-/** A leader is deposed before its entry commits. The index gets a command with the same requestId, or clientId. */
-async function deposedLeader(lab: ServiceLab): Promise<void> {
-  await lab.run(client => client.put('list', 'first;'));
-  const scripts: Script[] = [client => client.append('list', 'a;'), client => client.get('list')];
-  for (const [i, script] of scripts.entries()) {
-    await replaceEntry(lab, lab.connect(), script, successor =>
-      lab.run(client => client.put('other', `${i};`), lab.connect(successor)),
-    );
-  }
-  // The client retries at all servers, so that the successor gets a duplicate too.
-  const client = lab.connect();
-  await lab.run(() => client.get('list'), client);
-  const deliverDuplicates = await appendEverywhere(lab, client, 'b;');
-  await replaceEntry(
-    lab,
-    client,
-    () => client.append('list', 'c;'),
-    successor => {
-      client.link.near = successor;
-      deliverDuplicates();
-      return lab.sleep(200);
-    },
-  );
-}
-
 /** Clients append to one key, and retry what was lost. Each append must be there once, in its client's order. */
 async function contendedKey(lab: ServiceLab): Promise<void> {
   const tasks = Array.from({ length: lab.scaled(4) }, (_, me) =>
@@ -177,6 +151,8 @@ export const SERVICE: readonly ServiceScenario[] = [
   { part, name: 'many-clients', run: lab => manyClients(lab, 1050), settings, harsh },
   { part, name: 'stale-leader', run: staleLeader, settings, harsh },
   { part, name: 'deposed-leader', run: deposedLeader, settings, harsh },
+  { part, name: 'leads-again', run: leadsAgain, settings, harsh },
+  { part, name: 'equal-operations', run: equalOperations, settings, harsh },
   {
     part,
     name: 'contended-key',

@@ -23,6 +23,8 @@ export class Actor implements Running {
   readonly process: Process;
   readonly random: Prng;
   readonly #parts: ServiceParts;
+  readonly #pendingTimers = new Set<object>();
+  #held: { readonly timers: ReadonlySet<object>; readonly due: (() => void)[] } | null = null;
   #activity: Activity = { kind: 'constructor' };
 
   constructor(process: Process, parts: ServiceParts) {
@@ -44,9 +46,12 @@ export class Actor implements Running {
       process: this.process,
       random: this.random,
       clockSpeed: 1,
-      pendingTimers: new Set(),
+      pendingTimers: this.#pendingTimers,
       timerSet: () => this.abortOn(student.spend('timerStorm', 1)),
-      fire: callback => this.run({ kind: 'timer' }, callback),
+      fire: (callback, timer) => {
+        if (this.#held?.timers.has(timer)) this.#held.due.push(callback);
+        else this.run({ kind: 'timer' }, callback);
+      },
       threw: error => this.threw(error),
       print: text => student.print(this.process.node, text),
     });
@@ -54,6 +59,16 @@ export class Actor implements Running {
     const name = methods.find(method => typeof made[method] !== 'function');
     if (name !== undefined) throw new InputError('noServiceMethod', { type, name: String(name) });
     return made;
+  }
+
+  /** Keeps the timers that are set now from firing, until the returned function is called. Later ones fire on time. */
+  holdTimers(): () => void {
+    const held = { timers: new Set(this.#pendingTimers), due: [] };
+    this.#held = held;
+    return () => {
+      this.#held = null;
+      for (const callback of held.due) this.after(0, { kind: 'timer' }, callback);
+    };
   }
 
   /** Runs code as an event of its own, unless the process has ended by then. */

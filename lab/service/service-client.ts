@@ -59,6 +59,10 @@ export class ServiceClient {
     });
   }
 
+  holdTimers(): () => void {
+    return this.#actor.holdTimers();
+  }
+
   #noteReturn(operation: ClientOperation): void {
     const { trace, student } = this.#parts;
     if (student.world.nowMs > operation.calledMs) return;

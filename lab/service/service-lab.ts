@@ -6,7 +6,7 @@ import type { ClientLink } from '../cluster/client-link.ts';
 import { type Failure, serverName } from '../cluster/failure.ts';
 import { type ClientOperation, type Contradiction, callText } from '../cluster/history.ts';
 import type { Settings } from '../cluster/server.ts';
-import { type Perform, ServiceLab } from '../cluster/service-lab.ts';
+import { type Client, type Perform, ServiceLab } from '../cluster/service-lab.ts';
 import type { StudentServer } from '../student/server.ts';
 import type { Student } from '../student/student.ts';
 import type { StudentModule } from '../student/student-module.ts';
@@ -28,6 +28,7 @@ export class StudentServiceLab extends ServiceLab<StudentServer> {
   readonly #parts: ServiceParts;
   readonly #trace = new Trace(this.applied);
   readonly #services: ServiceServer[] = [];
+  readonly #clients = new Map<Process, ServiceClient>();
 
   constructor(settings: Settings, student: Student, module: StudentModule) {
     super(settings, student);
@@ -40,6 +41,14 @@ export class StudentServiceLab extends ServiceLab<StudentServer> {
     return this.#services[id]!.memory;
   }
 
+  holdTimeouts(server: number, clients: readonly Client[]): () => void {
+    const all = [this.#services[server]!, ...clients.map(one => this.#clients.get(one.process)!)];
+    const releases = all.map(one => one.holdTimers());
+    return () => {
+      for (const release of releases) release();
+    };
+  }
+
   override labelOf(command: string): string {
     const operation = this.#trace.commands.get(command);
     return operation ? `${serverName(operation.process)} ${callText(operation)}` : command;
@@ -47,6 +56,7 @@ export class StudentServiceLab extends ServiceLab<StudentServer> {
 
   protected createClient(process: Process, link: ClientLink): Perform {
     const client = new ServiceClient(process, link, this.#parts, id => this.#services[id]);
+    this.#clients.set(process, client);
     return operation => client.perform(operation);
   }
 

@@ -51,6 +51,10 @@ export class ServiceServer implements Service {
     return sizesOfFields(this.#server!);
   }
 
+  holdTimers(): () => void {
+    return this.#actor.holdTimers();
+  }
+
   kill(): void {
     this.#actor.process.die();
     this.#server = null;

@@ -41,7 +41,7 @@ export interface Machine {
   /** Counts a new timer against the budget. */
   timerSet(): void;
   /** Runs a timer's callback as an event of the server. */
-  fire(callback: () => void): void;
+  fire(callback: () => void, timer: object): void;
   print(text: string): void;
   /** Reports an error, also if the student's code goes on to catch it. */
   threw(error: Error): void;
@@ -79,13 +79,16 @@ class Timer {
     this.#machine.pendingTimers.add(this);
     if (this.#machine.clockSpeed === 0) return this;
     if (this.#event !== null) process.world.cancel(this.#event);
-    this.#event = process.world.after(this.#delayUs, 'timer', process, () => {
+    const event = process.world.after(this.#delayUs, 'timer', process, () => {
       this.#machine.fire(() => {
+        // The machine may have delayed this call.
+        if (this.#isClosed || this.#event !== event) return;
         if (this.#repeats) this.refresh();
         else this.#machine.pendingTimers.delete(this);
         this.#callback();
-      });
+      }, this);
     });
+    this.#event = event;
     return this;
   }
 

@@ -147,6 +147,8 @@ export const EN: Words = {
     writeRepeated: 'The result of {get} at {server} shows that {write} took effect more than once.',
     writeMissing:
       'The result of {get} at {server} lacks {write}, which had returned before the get was called.',
+    equalWriteMissing:
+      '{count} equal operations {write} had returned before {get} was called at {server}, but its result has fewer of them. Each is an operation of its own, and must take effect.',
     notLinearizable: 'No order of these operations explains the result of {get} at {server}.',
     historyUndecided: 'The operations on the key {key} have too many orders to be checked.',
     operationStuck:
@@ -207,7 +209,7 @@ export const EN: Words = {
     answeredEarly:
       '{server} answered {operation} before it had applied its entry at index {index}. start() does not commit, so wait until apply() gets the entry.',
     otherCommand:
-      '{server} started {operation} at index {index}, but another leader committed another command there, and {server} answered ok. Compare both ids of the applied command with those of the waiting request.',
+      '{server} started {operation} at index {index}, but another leader committed another command there, and {server} answered ok. Compare both ids of the applied command with those of the waiting request. Equal contents are no proof, because another request may have them too. Neither is leading, because the server may have been elected again.',
     localRead:
       '{server} answered {operation} from its own state, without an entry in the log. That state may be old, even on a server that says it leads. Pass gets through host.start() too.',
     answeredWithoutEntry:

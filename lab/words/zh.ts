@@ -129,6 +129,8 @@ export const ZH: Words = {
     valueNotWritten: '{server} 的 {get} 的结果含有 {value}，但没有客户端向该键写入过它。',
     writeRepeated: '{server} 的 {get} 的结果表明 {write} 生效了不止一次。',
     writeMissing: '{server} 的 {get} 的结果缺少 {write}，而这次写入在 get 被调用之前就已返回。',
+    equalWriteMissing:
+      '在 {server} 调用 {get} 之前，已有 {count} 个相同的操作 {write} 返回，结果中却没有这么多。它们各是独立的操作，都必须生效。',
     notLinearizable: '这些操作的任何顺序都无法解释 {server} 的 {get} 的结果。',
     historyUndecided: '键 {key} 上的操作可能的顺序太多，无法检查。',
     operationStuck: '{server} 能联系到多数服务器，但它的 {operation} 在 {ms} 毫秒内没有返回。',
@@ -185,7 +187,7 @@ export const ZH: Words = {
     answeredEarly:
       '{server} 还没有应用索引 {index} 处的条目，就答复了 {operation}。start() 并不提交，请等到 apply() 收到该条目。',
     otherCommand:
-      '{server} 把 {operation} 放在索引 {index}，但另一个领导者在那里提交了别的命令，{server} 却答复了 ok。请比较所应用的命令与等待中的请求，两个编号都要相同。',
+      '{server} 把 {operation} 放在索引 {index}，但另一个领导者在那里提交了别的命令，{server} 却答复了 ok。请比较所应用的命令与等待中的请求，两个编号都要相同。内容相同不能作为依据，因为别的请求也可能有同样的内容；服务器是领导者也不能作为依据，因为它可能是再次当选的。',
     localRead:
       '{server} 没有经过日志，直接用自己的状态答复了 {operation}。即使服务器自认为是领导者，这个状态也可能已经过时。get 也要经过 host.start()。',
     answeredWithoutEntry:

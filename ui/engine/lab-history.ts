@@ -11,6 +11,8 @@ export interface LabOperation {
   readonly text: string;
   /** Whether this is the get whose result no order explains. */
   readonly isWrong: boolean;
+  /** The server whose reply has ended the operation, if the lab knows it. */
+  readonly answeredBy?: string;
 }
 
 /** Throws unless each operation has a span, without which the page could not draw a damaged file. */

@@ -73,6 +73,27 @@ export const NO_TABLE_IN_SNAPSHOT = bug(
   ['executed: [...this.#executed]', 'executed: []'],
 );
 
+const SAME_CONTENTS =
+  'own.kind === request.kind && own.key === request.key && own.value === request.value';
+
+/** Each takes another command at a request's index for that request. */
+export const MISTAKEN_ENTRIES: readonly ServiceBug[] = [
+  bug(
+    'a server that leads confirms any command at the index',
+    'writeMissing otherCommand',
+    'leads-again',
+    [IS_OWN, 'this.#host.status().isLeader'],
+  ),
+  ...['', 'clientId', 'requestId'].map(id =>
+    bug(
+      `the contents at the index are compared${id && `, and the ${id}`}`,
+      'equalWriteMissing otherCommand',
+      'equal-operations',
+      [IS_OWN, `${SAME_CONTENTS}${id && ` && own.${id} === request.${id}`}`],
+    ),
+  ),
+];
+
 export const SERVICE_BUGS: readonly ServiceBug[] = [
   // Reads and replies.
   LOCAL_READ,
@@ -102,6 +123,7 @@ export const SERVICE_BUGS: readonly ServiceBug[] = [
     IS_OWN,
     'own.clientId === request.clientId',
   ]),
+  ...MISTAKEN_ENTRIES,
   bug('a request waits without a timeout', 'operationStuck waitsForLostEntry', 'leader-cut-off', [
     TIMEOUT,
     '',

@@ -3,12 +3,13 @@ import type { Failure } from '../../../lab/cluster/failure.ts';
 import { describeCause, describeFailure, WORDS } from '../../../lab/words/words.ts';
 import { readText } from '../../../ui/engine/log-file.ts';
 import { isSound } from '../../../ui/engine/verdict.ts';
-import { sampledInCi } from '../../support/proof.ts';
+import { IS_PROOF, sampledInCi } from '../../support/proof.ts';
 import { ALL_DESIGNS } from './correct-variants.ts';
 import { NO_FLUSH } from './guide-rules.ts';
 import {
   CORRECT_SERVICES,
   LOCAL_READ,
+  MISTAKEN_ENTRIES,
   NEW_ID,
   SECOND_SERVICE,
   SERVICE_BUGS,
@@ -35,6 +36,8 @@ describe('part 3 passes', () => {
     const few = [
       'leader-cut-off',
       'deposed-leader',
+      'leads-again',
+      'equal-operations',
       'minority-waits',
       'snapshot-skips-request',
       'small-snapshot',
@@ -57,6 +60,16 @@ test.each(SERVICE_BUGS)('the lab names the bug: $name', async ({ edits, scenario
   for (const words of Object.values(WORDS)) {
     const text = describeFailure(words, failure) + describeCause(words, failure);
     expect(text, 'each placeholder is filled').not.toMatch(/\{\w+\}/);
+  }
+});
+
+test.each(MISTAKEN_ENTRIES)('with each seed and timeout: $name', async bug => {
+  for (const ms of [200, 2000]) {
+    const edits: Edit[] = [...bug.edits, ['TIMEOUT_MS = 500', `TIMEOUT_MS = ${ms}`]];
+    for (let seed = 1; seed <= (IS_PROOF ? 100 : 3); seed++) {
+      const { failure } = await serviceResult({ edits, names: [bug.scenario], firstSeed: seed });
+      expect(namesOf(failure), `seed ${seed}, ${ms} ms`).toBe(bug.named);
+    }
   }
 });
 

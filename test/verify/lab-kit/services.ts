@@ -16,6 +16,7 @@ interface Run {
   readonly raftEdits?: readonly Edit[];
   /** All scenarios by default. */
   readonly names?: readonly string[];
+  readonly firstSeed?: number;
   readonly seeds?: number;
   readonly record?: (failure: Failure) => string;
 }
@@ -24,14 +25,22 @@ interface Run {
 export async function serviceResult(
   run: Run,
 ): Promise<Result & { readonly scenario: string; readonly seed: number }> {
-  const { file = SERVICE, edits = [], raftEdits = [], names, seeds = 1, record } = run;
+  const {
+    file = SERVICE,
+    edits = [],
+    raftEdits = [],
+    names,
+    firstSeed = 1,
+    seeds = 1,
+    record,
+  } = run;
   const modules = { raft: await moduleOf(raftEdits), service: await moduleOf(edits, file) };
   const scenarios =
     names?.map(name => SERVICE_SCENARIOS.find(one => one.name === name)!) ?? SERVICE_SCENARIOS;
-  for (let seed = 1; ; seed++) {
+  for (let seed = firstSeed; ; seed++) {
     for (const scenario of scenarios) {
       const result = await runService(scenario, modules, { seed, ...(record && { record }) });
-      const isLast = seed === seeds && scenario === scenarios.at(-1);
+      const isLast = seed === firstSeed + seeds - 1 && scenario === scenarios.at(-1);
       if (result.failure !== null || isLast) return { ...result, scenario: scenario.name, seed };
     }
   }

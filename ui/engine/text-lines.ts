@@ -1,21 +1,13 @@
 // Log lines of any Raft: as lines/ understands them, or by the named groups of a regular expression.
 
-import type { RoleName } from '../../src/core/raft/report.ts';
 import { Claims } from './lines/claims.ts';
 import { type Correction, correctedParts } from './lines/corrections.ts';
 import { type Example, Kinds } from './lines/kinds.ts';
 import { KnownTerms } from './lines/known-terms.ts';
-import type { Part } from './lines/parts.ts';
+import { type Part, serverKey } from './lines/parts.ts';
+import { roleOf } from './lines/roles.ts';
 import { LogReader } from './log-reader.ts';
 import type { Gaps, LineReader, Seen } from './seen.ts';
-
-/** The first that fits counts: `crashed` is no candidate, and `StateLeader` leads. */
-const ROLES: readonly (readonly [RegExp, RoleName | 'down'])[] = [
-  [/^(d|x|k|crash)/i, 'down'],
-  [/^l|leader/i, 'leader'],
-  [/^c|candidate/i, 'candidate'],
-  [/^(f|s)|follower/i, 'follower'],
-];
 
 /** What the course's tests and `go test -v` print between two clusters. */
 const NEXT_CLUSTER = /^(Test \(|Test: |=== RUN)/;
@@ -34,6 +26,7 @@ export class TextReader implements LineReader {
   readonly #corrections: readonly Correction[];
   readonly #logs = new LogReader();
   readonly #told = new Set<string>();
+  readonly #names = new Map<string, string>();
   readonly #kinds = new Kinds();
   #terms = new KnownTerms();
   #claims = new Claims();
@@ -76,16 +69,34 @@ export class TextReader implements LineReader {
     const parts = this.#pattern === null ? this.#partsOf({ line, text }) : [];
     const fields: Fields =
       this.#pattern?.exec(text)?.groups ?? Object.fromEntries(parts.map(p => [p.field, p.value]));
-    if (fields['unclear'] !== undefined)
+    if (this.#isUnclear(fields, parts))
       this.#unclear ??= { line, text: text.slice(0, UNREAD_SHOWN) };
     const hasState = STATE.some(name => fields[name] !== undefined);
     if (fields['server'] === undefined) return hasState ? this.#leaveOut(line, text) : null;
     const isEvent = parts.some(part => part.field === 'role' && part.isEvent);
-    const seen = this.#seen(fields, nameOf(fields['server']), { line, text }, isEvent);
-    if (this.#pattern === null) this.#claims.watch(seen.server, seen.role, { line, text });
+    const seen = this.#seen(fields, this.#nameOf(fields['server']), { line, text }, isEvent);
+    if (this.#pattern === null) this.#claims.watch(seen, { line, text });
     if (!hasState && this.#pattern === null) return null;
     this.#isAnew = false;
     return seen;
+  }
+
+  /** A vague state of a known leader adds nothing. An event may be that of a second leader. */
+  #isUnclear({ unclear, server, term, carried }: Fields, parts: readonly Part[]): boolean {
+    const claim = parts.find(({ field }) => field === 'claim');
+    if (unclear !== undefined || claim?.isEvent === true) return true;
+    if (claim === undefined) return false;
+    return (
+      server === undefined ||
+      !this.#claims.leads(this.#nameOf(server), numberOf(term ?? carried ?? ''))
+    );
+  }
+
+  /** A server keeps its first spelling, or it would lead beside itself. Lab servers are numbers, counted from 0. */
+  #nameOf(text: string): string {
+    const key = serverKey(text);
+    if (!this.#names.has(key)) this.#names.set(key, /^\d+$/.test(text) ? `S${text}` : text);
+    return this.#names.get(key)!;
   }
 
   #isOfTester({ line, text }: Example): boolean {
@@ -111,7 +122,7 @@ export class TextReader implements LineReader {
   #seen(fields: Fields, server: string, about: Example, isEvent: boolean): Seen {
     const take = this.#taker(fields, about.line);
     const role = take('role', roleOf);
-    const vote = take('vote', nameOf);
+    const vote = take('vote', text => this.#nameOf(text));
     const term = this.#terms.take(server, {
       term: take('term', numberOf),
       carried: Number(fields['carried']) || 0,
@@ -179,15 +190,6 @@ export class TextReader implements LineReader {
 }
 
 const UNREAD_SHOWN = 60;
-
-/** Lab servers are numbers, counted from 0. */
-function nameOf(text: string): string {
-  return /^\d+$/.test(text) ? `S${text}` : text;
-}
-
-function roleOf(text: string): Seen['role'] {
-  return ROLES.find(([start]) => start.test(text))?.[1] ?? null;
-}
 
 /** Some count from -1 until there is anything. */
 function numberOf(text: string): number | null {

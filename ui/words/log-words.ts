@@ -41,6 +41,7 @@ export const EN_LOG: LogWords = {
     follower: 'is follower',
     carried: 'of a message',
     unclear: 'whose?',
+    claim: 'who?',
     nothing: 'nothing of this server',
   },
   missteps: {
@@ -84,6 +85,7 @@ export const ZH_LOG: LogWords = {
     follower: '是跟随者',
     carried: '消息的任期',
     unclear: '指谁？',
+    claim: '是谁？',
     nothing: '与本服务器无关',
   },
   missteps: {

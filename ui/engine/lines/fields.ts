@@ -4,6 +4,7 @@
 import { eventsIn } from './events.ts';
 import { headOf } from './head.ts';
 import { before, type Field, LIST, type Part, partOf, ROLE } from './parts.ts';
+import { roleOf } from './roles.ts';
 import { withoutOwnName, withSubjects } from './subject.ts';
 
 const IS = `"?(?: is| now| to| up to| from| at)* ?[:=[(]? ?["']?`;
@@ -36,7 +37,7 @@ const OTHERS: readonly (readonly [Field, RegExp])[] = [
 ];
 /** A role among the labels at the start of a line: `[1][T3][Leader]`. */
 const LABELLED = new RegExp(
-  String.raw`^\W*(?:T(?:erm)?[ :=]?\d+\W+)?(${ROLE})\b(?![ =:]+(?:is\b|S?\d)|'s)(?=[^ ]| \W| T(?:erm)?[ :=]?\d|$)`,
+  String.raw`^\W*(?:(?:cur\w*)?T(?:erm)?[ :=]{0,2}\d+\W+)?(${ROLE})\b(?!=|[ :]+(?:is\b|[SN]?\d)|'s)(?=[^ ]| \W| T(?:erm)?[ :=]?\d|$)`,
   'di',
 );
 const MESSAGE =
@@ -70,12 +71,22 @@ export function partsOf(whole: string): Part[] {
     OTHERS.flatMap(([field, form]) => own(line.text, form).map(m => partOf(field, m))),
   );
   const role = others.find(({ field }) => field === 'role');
-  const hasEvent = events.some(({ field }) => field !== 'unclear');
+  const hasEvent = events.some(({ field }) => field !== 'unclear' && field !== 'claim');
   const terms = sorted(termsIn(line, role, hasEvent));
   const all = [...events, ...others, ...head, ...terms];
   all.push(...sorted([...logIn(whole, line, role), ...entriesIn(whole, line)]));
   if (terms[0]?.field === 'term') all.push(...sorted(labelledRole(line, head)));
-  return all.filter((part, i) => all.findIndex(({ field }) => field === part.field) === i);
+  return withoutIdleClaim(
+    all.filter((part, i) => all.findIndex(({ field }) => field === part.field) === i),
+  );
+}
+
+/** A line that has its server's role leaves no doubt about it. Only an event may still be that of another leader. */
+function withoutIdleClaim(parts: Part[]): Part[] {
+  const role = parts.find(({ field }) => field === 'role');
+  if (role === undefined) return parts;
+  const leads = roleOf(role.value) === 'leader';
+  return parts.filter(({ field, isEvent }) => field !== 'claim' || (isEvent === true && !leads));
 }
 
 function hidden(text: string): string {

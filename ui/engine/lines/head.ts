@@ -8,12 +8,16 @@ const CLOCK =
 const COUNTER = /^\s*(\d+(?:\.\d+)?)(?:ms)?\s/d;
 /** A source file, a topic or level, the name of a function, or a term. */
 const LABEL = String.raw`(?:[\w/.-]+\.\w+:\d+:?|[A-Z]{3,}\d?:?(?= +\D)|\[[A-Za-z]{2,}\]:?|[A-Za-z]{2,}:(?= \D)|\[?T(?:erm)? ?\d+\]?)`;
-const LABELS = new RegExp(String.raw`^\s*(?:${LABEL}[\s|-]*){0,4}`);
+const LEVEL = '(?:DEBUG|INFO|WARNING|ERROR|CRITICAL)';
+/** Python's level and logger, as in `INFO:root:` and `- raft - INFO -`. A logger such as `raft.node1` is the server. */
+const PYTHON = String.raw`(?:${LEVEL}:|- )(?:\w+\.)*(?=(?:[Nn]ode|[Ss]erver|[nNsS])[-_]?\d+(?::| - ))|${LEVEL}:[\w.-]+:|- (?:[\w.]+ - )?${LEVEL} - `;
+const LABELS = new RegExp(String.raw`^\s*(?:${PYTHON})?(?:${LABEL}[\s|-]*){0,4}`);
 const SERVERS = [
   new RegExp(
-    String.raw`^ *[[{(<]?(?:${SERVER_WORD}|${ROLE})(?: [#[(]?|[#[(=-]|: ?)S?(\d+)\b`,
+    String.raw`^ *[[{(<]?(?:${SERVER_WORD}|${ROLE})(?: [#[(]?|[#[(=_-]|: ?)S?(\d+)\b`,
     'di',
   ),
+  /^ *[[【]?(?:节点|服务器) ?[#[]?(\d+)/d,
   /^ *[[{(<](S?\d+)\b/d,
   /^ *\[([A-Za-z]+\d+|\w)\]/d,
   /^ *(?:([A-Za-z]+\d+)\b|([A-Za-z])(?=[\s:]|$)|(\d\d?):?\s)/d,

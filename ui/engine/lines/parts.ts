@@ -13,9 +13,9 @@ export const FIELDS = [
 
 /**
  * `carried` is the term of a message, which says nothing of the server's own term.
- * `unclear` may be about another server.
+ * `unclear` may be about another server. `claim` mentions a leader, but does not say that the line's server leads.
  */
-export type Field = (typeof FIELDS)[number] | 'entry' | 'carried' | 'unclear';
+export type Field = (typeof FIELDS)[number] | 'entry' | 'carried' | 'unclear' | 'claim';
 
 export interface Span {
   readonly from: number;
@@ -33,6 +33,13 @@ export interface Part extends Span {
 export const LIST = String.raw`\[(?:[^[\]]|\[[^[\]]*\])*\]`;
 export const ROLE = '(?:state_?)?(?:leader|candidate|follower)';
 export const SERVER_WORD = '(?:server|node|peer|raft|replica|rf|me|id)';
+
+const NUMBERED = new RegExp(String.raw`^(?:${SERVER_WORD}|[SN]|节点)?[-_]?(\d+)$`, 'i');
+
+/** Equal for the spellings of one server, such as `1`, `S1`, `n1` and `node1`. */
+export function serverKey(name: string): string {
+  return NUMBERED.exec(name)?.[1] ?? name;
+}
 
 /** The last group of the match is the value. The expression needs the flag `d`. */
 export function partOf(field: Field, match: RegExpMatchArray): Part {

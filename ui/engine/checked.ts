@@ -1,6 +1,7 @@
 // Links come from anywhere: cut, changed by hand, made by another version. What does not fit is refused
 // before a cluster is built of it, so that none of them can hang the page or show another run in silence.
 
+import type { KeptRun } from './player.ts';
 import { Problem } from './problem.ts';
 import type { Act, Settings, TimedAct } from './run.ts';
 import type { Place } from './studio.ts';
@@ -94,6 +95,14 @@ const isTimedAct: Check = value => {
   return isMessage(after) && Object.hasOwn(ACTS, name) && fits(act!, ACTS[name]);
 };
 
+const areActs = listOf(ACTS_MAX, isTimedAct);
+
+/** For a run in the browser's storage, which another version may have written. */
+export function isUsableRun(run: KeptRun): boolean {
+  const { settings, acts, step } = Object(run);
+  return fits(Object(settings), SETTINGS) && areActs(acts) && within(0, STEP_MAX)(step);
+}
+
 /** `settings`: those of the link over those of the lesson. */
 export function checkSettings(settings: Settings): Settings {
   for (const [name, check] of Object.entries(SETTINGS)) {
@@ -104,7 +113,7 @@ export function checkSettings(settings: Settings): Settings {
 
 export function checkActs(acts: Place['acts']): void {
   if (acts === undefined) return;
-  if (!listOf(ACTS_MAX, isTimedAct)(acts)) throw new Problem('badLink', 'acts');
+  if (!areActs(acts)) throw new Problem('badLink', 'acts');
 }
 
 /** Further than that nobody has walked; a link that says so was changed. */

@@ -29,6 +29,15 @@ interface Branch {
   readonly from: number;
   /** Somebody has done something in it that no script says. */
   readonly isOwn: boolean;
+  /** The furthest step that was shown. A search for the next stop knows later ones. */
+  seenTo: number;
+}
+
+/** A run as the page keeps it while another lesson is open. */
+export interface KeptRun extends Run {
+  readonly from: number;
+  /** The step that was shown last. */
+  readonly step: number;
 }
 
 /** What the page is given after each wish. */
@@ -36,11 +45,11 @@ export interface Shown {
   readonly frame: Frame;
   /** The last steps, the newest at the end. */
   readonly steps: readonly Step[];
-  /** How many steps are known. */
+  /** How many steps were shown. */
   readonly length: number;
   readonly stops: readonly number[];
   readonly branch: number;
-  readonly branches: readonly { readonly from: number; readonly length: number }[];
+  readonly branches: readonly KeptRun[];
   readonly run: Run;
   /** The first step up to here at which a property was broken. */
   readonly broken: number | null;
@@ -61,29 +70,43 @@ export class Player {
   #ended = false;
 
   constructor(run: Run, core: CoreClass, stops: readonly number[] = [0]) {
-    this.#branches.push({ run, core, stops, steps: [], broken: null, from: 0, isOwn: false });
+    this.#branches.push({
+      run,
+      core,
+      stops,
+      steps: [],
+      broken: null,
+      from: 0,
+      isOwn: false,
+      seenTo: 0,
+    });
     this.#cluster = new Cluster(run, core);
   }
 
   get shown(): Shown {
-    const { run, steps, stops, broken, isOwn } = this.#branch;
+    const { run, steps, stops, broken, isOwn, seenTo } = this.#branch;
     return {
       frame: this.#frameAt(this.#n),
       steps: steps.slice(Math.max(0, this.#n - STEPS_SHOWN), this.#n),
-      length: steps.length,
+      length: seenTo,
       stops,
       branch: this.#chosen,
-      branches: this.#branches.map(branch => ({ from: branch.from, length: branch.steps.length })),
+      branches: this.#branches.map((one, i) => ({
+        ...one.run,
+        from: one.from,
+        step: i === this.#chosen ? this.#n : (one.leftAt ?? one.seenTo),
+      })),
       run,
       broken: broken !== null && broken <= this.#n ? broken : null,
       isOwn,
       isRecording: false,
-      ended: this.#ended,
+      ended: this.#ended && seenTo === steps.length,
     };
   }
 
   go(n: number): Shown {
     this.#n = this.#reach(n);
+    this.#branch.seenTo = Math.max(this.#branch.seenTo, this.#n);
     return this.shown;
   }
 
@@ -105,9 +128,9 @@ export class Player {
     return this.go(Math.max(0, n));
   }
 
-  /** Does something now. If this run has a future already, it is kept, and another one begins. */
+  /** Does something now. If a later step of this run was shown, it is kept, and another one begins. */
   act(act: Act): Shown {
-    const { run, core, stops, steps, broken, isOwn } = this.#branch;
+    const { run, core, stops, steps, broken, isOwn, seenTo } = this.#branch;
     const n = this.#n;
     const acts = [...run.acts.filter(({ after }) => after < n), { after: n, act }];
     const branch = {
@@ -118,9 +141,10 @@ export class Player {
       broken: broken !== null && broken <= n ? broken : null,
       from: n,
       isOwn: true,
+      seenTo: n,
     };
     const isLesson = !isOwn && stops.length > 1;
-    const isNew = isLesson || steps.length > n || acts.length <= run.acts.length;
+    const isNew = isLesson || seenTo > n || acts.length <= run.acts.length;
     if (isNew) this.#chosen = this.#branches.push(branch) - 1;
     else this.#branches[this.#chosen] = { ...branch, from: this.#branch.from };
     this.#begin(n);
@@ -129,10 +153,21 @@ export class Player {
 
   /** Starts a new cluster in a run of its own. The runs so far stay. */
   restart(settings: Settings): Shown {
-    const run = { settings, acts: [] };
-    const { core } = this.#branch;
-    const branch = { run, core, stops: [0], steps: [], broken: null, from: 0, isOwn: true };
+    const branch = branchOf({ settings, acts: [], from: 0, step: 0 }, this.#branch.core);
     return this.choose(this.#branches.push(branch) - 1);
+  }
+
+  /** Replaces all runs. Only the chosen one is played. */
+  restore(runs: readonly (readonly [KeptRun, CoreClass])[], chosen: number): void {
+    this.#branches = runs.map(([run, core]) => branchOf(run, core));
+    this.#chosen = chosen;
+    this.#begin();
+  }
+
+  /** Ends a move at an earlier step than it has reached. @param seenTo The length before that move. */
+  halt(n: number, seenTo: number): Shown {
+    this.#branch.seenTo = seenTo;
+    return this.go(n);
   }
 
   /** A run with the same settings in which something else was done. */
@@ -143,7 +178,8 @@ export class Player {
     const n = Math.min(run.acts[from]?.after ?? Infinity, acts[from]?.after ?? Infinity);
     const branch = { run: { ...run, acts }, core, stops: stops.filter(stop => stop <= n) };
     this.#chosen =
-      this.#branches.push({ ...branch, steps: [], broken: null, from: n, isOwn: true }) - 1;
+      this.#branches.push({ ...branch, steps: [], broken: null, from: n, isOwn: true, seenTo: 0 }) -
+      1;
     this.#begin();
   }
 
@@ -152,9 +188,9 @@ export class Player {
     left.leftAt = this.#n;
     this.#chosen = Math.min(Math.max(0, branch), this.#branches.length - 1);
     this.#begin();
-    const { run, steps, leftAt = steps.length } = this.#branch;
+    const { run, seenTo, leftAt = seenTo } = this.#branch;
     // Runs of one cluster are compared at the same step.
-    return this.go(run.settings === left.run.settings ? Math.min(this.#n, steps.length) : leftAt);
+    return this.go(run.settings === left.run.settings ? Math.min(this.#n, seenTo) : leftAt);
   }
 
   get #branch(): Branch {
@@ -204,6 +240,12 @@ export class Player {
       this.#frames.delete(old);
     }
   }
+}
+
+function branchOf({ settings, acts, from, step }: KeptRun, core: CoreClass): Branch {
+  const blank = { stops: [0], steps: [], broken: null };
+  const isOwn = acts.length > 0;
+  return { ...blank, run: { settings, acts }, core, from, isOwn, leftAt: step, seenTo: step };
 }
 
 function isSame(a: TimedAct, b: TimedAct | undefined): boolean {

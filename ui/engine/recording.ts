@@ -109,7 +109,7 @@ export class Recording {
       length,
       stops: [0],
       branch: 0,
-      branches: [{ from: 0, length }],
+      branches: [],
       run: { settings: { ...USUAL, names: this.#names }, acts: [] },
       broken: first !== null && first <= this.#n ? first : null,
       isOwn: false,

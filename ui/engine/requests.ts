@@ -6,6 +6,10 @@ import type { Entry, LogId, LogIndex, NodeId } from '../../src/core/raft/types.t
 import type { Broken, RequestView } from './frame.ts';
 import type { Server } from './server.ts';
 
+/** A frame has the last requests, and the earlier ones that were lost. */
+const RECENT = 12;
+const VIEWS_MAX = 40;
+
 interface Request {
   view: RequestView;
   place: LogId | null;
@@ -139,6 +143,9 @@ export class Requests {
   }
 
   #share(): void {
-    this.#views = this.#requests.slice(-12).map(({ view }) => view);
+    this.#views = this.#requests
+      .map(({ view }) => view)
+      .filter(({ id, state }) => state === 'lost' || id > this.#requests.length - RECENT)
+      .slice(-VIEWS_MAX);
   }
 }

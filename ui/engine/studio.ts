@@ -5,13 +5,13 @@ import type { SimulateOptions } from '../../src/verify/sim/types.ts';
 import { hintOf } from '../broken.ts';
 import { HARMFUL } from '../lessons/harmful.ts';
 import { LESSONS } from '../lessons/index.ts';
-import { checkActs, checkSettings, checkStep } from './checked.ts';
+import { checkActs, checkSettings, checkStep, isUsableRun } from './checked.ts';
 import { type Simulator, simulated, type Verdict } from './elsewhere.ts';
 import type { Size } from './frame.ts';
 import { type Hint, hunt } from './hunt.ts';
 import { prepare } from './lesson.ts';
 import type { LogFinding, Reading } from './log-file.ts';
-import { Player, type Shown } from './player.ts';
+import { type KeptRun, Player, type Shown } from './player.ts';
 import { Problem } from './problem.ts';
 import type { Recording } from './recording.ts';
 import { type Act, type Settings, type TimedAct, USUAL } from './run.ts';
@@ -23,6 +23,8 @@ export interface Place {
   readonly step: number;
   readonly settings?: Partial<Settings> | undefined;
   readonly acts?: readonly TimedAct[] | undefined;
+  /** The earlier runs of the sandbox. They stay beside the run that is named. */
+  readonly kept?: readonly KeptRun[] | undefined;
 }
 
 /** How far a move goes. `stop`: to a stop of the lesson, and beyond those to a turning point. */
@@ -51,13 +53,15 @@ export class Studio {
     this.#parts = parts;
   }
 
-  async open({ lesson: id, step, settings, acts }: Place): Promise<Shown> {
+  async open({ lesson: id, step, settings, acts, kept }: Place): Promise<Shown> {
     const lesson = LESSONS.find(({ id: known }) => known === id);
     if (lesson === undefined) throw new Problem('noLesson', id);
     const all = checkSettings({ ...USUAL, ...lesson.settings, ...settings });
     checkActs(acts);
     checkStep(step);
     const core = await this.#core(all.broken);
+    if (kept !== undefined)
+      return this.#openAmong(kept, { settings: all, acts: acts ?? [], from: 0, step });
     if (settings !== undefined) {
       return this.#play(new Player({ settings: all, acts: acts ?? [] }, core), step);
     }
@@ -131,6 +135,11 @@ export class Studio {
     return this.go(stops.findLast(n => n < frame.n) ?? 0);
   }
 
+  /** The steps of a travel() behind `step` were not shown, so an act there begins no new run. */
+  halt(step: number, lengthBefore: number): Shown {
+    return this.#player?.halt(step, lengthBefore) ?? this.go(step);
+  }
+
   act(act: Act): Shown {
     return this.#player?.act(act) ?? this.#open.shown;
   }
@@ -142,6 +151,20 @@ export class Studio {
   choose(branch: number, step?: number): Shown {
     this.#player?.choose(branch);
     return step === undefined ? this.#open.shown : this.go(step);
+  }
+
+  async #openAmong(kept: readonly KeptRun[], named: KeptRun): Promise<Shown> {
+    const textOf = ({ settings, acts }: KeptRun): string => JSON.stringify([settings, acts]);
+    const runs = kept.filter(isUsableRun);
+    const same = runs.filter(run => textOf(run) === textOf(named));
+    const found = same.find(({ step }) => step === named.step) ?? same[0];
+    const chosen = found === undefined ? runs.push(named) - 1 : runs.indexOf(found);
+    const all = await Promise.all(
+      runs.map(async run => [run, await this.#core(run.settings.broken)] as const),
+    );
+    const player = new Player(named, all[chosen]![1]);
+    player.restore(all, chosen);
+    return this.#play(player, named.step);
   }
 
   #core(broken: string | null): CoreClass | Promise<CoreClass> {

@@ -1,3 +1,4 @@
+import { Clients } from './clients.tsx';
 import { Controls } from './controls.tsx';
 import { Fidelity } from './fidelity.tsx';
 import { Happened } from './happened.tsx';
@@ -18,6 +19,7 @@ import {
   isArticle,
   isLabRun,
   isMenuOpen,
+  isNarrow,
   isUnread,
   language,
   lesson,
@@ -132,6 +134,7 @@ function Stage() {
         <div class="picture">
           <Ring />
           <Logs />
+          {!isNarrow.value && <Clients />}
         </div>
         <Lanes />
       </div>

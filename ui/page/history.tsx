@@ -6,7 +6,7 @@ import { news, words } from './store.ts';
 export function History() {
   const operations = news.value?.kind === 'log' ? news.value.finding.operations : [];
   if (operations.length === 0) return null;
-  const { ui } = words.value;
+  const { ui, said } = words.value;
   const clients = [...new Set(operations.map(({ client }) => client))];
   // One column for each call and return. On a scale of time, most operations would be too short to see.
   const events = operations
@@ -37,6 +37,7 @@ export function History() {
               <b>{operation.client} </b>
               {Math.round(operation.calledAt)} –{' '}
               {operation.returnedAt === null ? '?' : Math.round(operation.returnedAt)} ms
+              {operation.answeredBy !== undefined && ` · ${said.answeredBy(operation.answeredBy)}`}
             </small>
           </p>
         ))}

@@ -92,7 +92,7 @@ async function journey(stride: Stride): Promise<boolean> {
     bringIntoSight('.picture', 'nearest');
   const end = await travel(from, way, step => void (shown.value = step));
   if (visits !== visitNow) return false;
-  await show(end === way.at(-1) ? end : ask('go', end.frame.n));
+  await show(end === way.at(-1) ? end : ask('halt', end.frame.n, from.length));
   return end === way.at(-1);
 }
 

@@ -11,6 +11,7 @@ import { hashText, type Link, readLink } from './link.ts';
 import { recall } from './memory.ts';
 import { forward, leave } from './moves.ts';
 import { fillIn, keepLog, keptLog, type OwnLog, ownLog } from './own-log.ts';
+import { placeToResume, withKeptRuns } from './sandbox-runs.ts';
 import { isLastRun, keepAddress, keepInHistory, OWN_ENTRY, show } from './show.ts';
 import { bringIntoSight, focusSoon } from './sight.ts';
 import {
@@ -47,7 +48,8 @@ export async function open(id: string): Promise<void> {
   chosenServer.value = 1;
   if (id === 'own') return readLog({ text: ownLog.value.text || SAMPLE_LOG });
   news.value = null;
-  await show(ask('open', { lesson: id, step: 0 }), id);
+  const place = id === lesson.value ? { lesson: id, step: 0 } : placeToResume(id);
+  await show(ask('open', withKeptRuns(place)), id);
 }
 
 /** As open(), on the user's choice: the pressed button is gone, so the focus moves to the heading. */
@@ -92,12 +94,16 @@ export async function showBreach(rule: string): Promise<void> {
   await breakRule(rule, 0);
 }
 
-/** Empties the field, and takes the verdict on its log away. */
-export function clearLog(): void {
+/** Changes the log or its pattern. The verdict was about the earlier one, so it is taken away. */
+export function editLog(change: Partial<OwnLog>): void {
   keepInHistory();
   leave();
-  ownLog.value = { ...ownLog.value, text: '', file: null };
+  ownLog.value = { ...ownLog.value, ...change };
   [news.value, problem.value] = [null, null];
+}
+
+export function clearLog(): void {
+  editLog({ text: '', file: null });
 }
 
 export async function dropLog(file: File): Promise<void> {
@@ -184,7 +190,7 @@ function follow(link: Link): Promise<void> {
     return link.left === undefined ? readLog({}, at) : findLog(link.left, at);
   }
   if (isArticle(id)) return open(id);
-  return show(ask('open', { lesson: id, step, settings, acts }), id);
+  return show(ask('open', withKeptRuns({ lesson: id, step, settings, acts })), id);
 }
 
 /** Opens the run that `npm run lab -- --open` serves beside the page. */

@@ -8,6 +8,7 @@ import { type Own, writeLink } from './link.ts';
 import { remember } from './memory.ts';
 import { canTravel, logForLink } from './own-log.ts';
 import { publicLink } from './public-link.ts';
+import { keepRuns, SANDBOX } from './sandbox-runs.ts';
 import { chosenMessage, isArticle, lesson, notice, problem, seed, shown, words } from './store.ts';
 
 export async function show(wish: Shown | Promise<Shown>, id = lesson.value): Promise<void> {
@@ -19,6 +20,7 @@ export async function show(wish: Shown | Promise<Shown>, id = lesson.value): Pro
     batch(() => {
       [lesson.value, shown.value, problem.value] = [id, value, null];
     });
+    if (id === SANDBOX) keepRuns(value);
     clearTimeout(addressTimer);
     isAddressDue = true;
     addressTimer = setTimeout(writeAddress, ADDRESS_MS);

@@ -3,7 +3,7 @@
 
 import { BROKEN_RULES, type BrokenGroup, type BrokenRule } from '../broken.ts';
 import { Finding } from './finding.tsx';
-import { breakRule, clearLog, dropLog, readLog } from './opening.ts';
+import { breakRule, clearLog, dropLog, editLog, readLog } from './opening.ts';
 import { ownLog } from './own-log.ts';
 import { SandboxSettings } from './sandbox.tsx';
 import { isLabRun, lesson, news, shown, words } from './store.ts';
@@ -120,9 +120,6 @@ function OwnLog() {
 function LogField() {
   const { ui } = words.value;
   const { text, file, pattern } = ownLog.value;
-  const change = (to: Partial<typeof ownLog.value>) => {
-    ownLog.value = { ...ownLog.value, ...to };
-  };
   return (
     <>
       <textarea
@@ -136,7 +133,7 @@ function LogField() {
           clearLog();
         }}
         value={text}
-        onInput={event => change({ text: event.currentTarget.value })}
+        onInput={event => editLog({ text: event.currentTarget.value })}
       />
       {file !== null && <p>{ui.fileBegins}</p>}
       <button type="submit">{ui.readLog}</button>
@@ -148,7 +145,7 @@ function LogField() {
           value={pattern}
           title={ui.patternHelp}
           placeholder={PATTERN}
-          onInput={event => change({ pattern: event.currentTarget.value })}
+          onInput={event => editLog({ pattern: event.currentTarget.value })}
         />
         <p class="help">{ui.patternHelp}</p>
       </details>

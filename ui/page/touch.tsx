@@ -23,6 +23,11 @@ export function cutOff({ servers, cuts }: Frame, at: number): Act {
   return { do: 'split', groups };
 }
 
+/** Its value is the number of its request, so no two are equal. */
+export function nextWrite({ requests }: Frame, at: number): Extract<Act, { do: 'put' }> {
+  return { do: 'put', at, client: 'you', command: `x=${(requests.at(-1)?.id ?? 0) + 1}` };
+}
+
 function touches(): Touch[] {
   const at = chosenServer.value;
   const server = shown.value?.frame.servers[at - 1];
@@ -33,12 +38,11 @@ function touches(): Touch[] {
     ? ['x', 'healAll', { do: 'heal' }]
     : ['x', 'cutOff', cutOff(frame, at)];
   if (!server.up) return [['r', 'restart', { do: 'restart', at }], link];
-  const put: Act = { do: 'put', at, client: 'you', command: `x=${frame.requests.length + 1}` };
   return [
     ['c', 'crash', { do: 'crash', at }],
     ['t', 'timeoutNow', { do: 'timeout', at }],
     link,
-    ['w', 'put', put],
+    ['w', 'put', nextWrite(frame, at)],
   ];
 }
 

@@ -2,11 +2,12 @@
 
 import type { ServerView } from '../engine/frame.ts';
 import type { Act } from '../engine/run.ts';
+import { Clients } from './clients.tsx';
 import { Facts } from './facts.tsx';
 import { act } from './moves.ts';
 import { labelOf } from './ring.tsx';
-import { chosenMessage, chosenServer, nameOf, shown, words } from './store.ts';
-import { cutOff } from './touch.tsx';
+import { chosenMessage, chosenServer, isNarrow, nameOf, shown, words } from './store.ts';
+import { cutOff, nextWrite } from './touch.tsx';
 
 export function WhatIf() {
   const { ui } = words.value;
@@ -19,7 +20,7 @@ export function WhatIf() {
           <Messages />
         </div>
         <div>
-          <Clients />
+          {isNarrow.value && <Clients />}
           <Links />
         </div>
       </div>
@@ -56,7 +57,7 @@ function Servers() {
   const server = frame.servers[at - 1]!;
   const others = frame.servers.map(({ id }) => id).filter(id => id !== at);
   const isApart = others.every(id => frame.cuts.includes(`${at}>${id}`));
-  const written = frame.requests.length + 1;
+  const write = nextWrite(frame, at);
   return (
     <fieldset>
       <legend class="hidden">{ui.server}</legend>
@@ -81,9 +82,7 @@ function Servers() {
           <>
             <Do what={{ do: 'crash', at }}>{ui.crash}</Do>
             <Do what={{ do: 'timeout', at }}>{ui.timeoutNow}</Do>
-            <Do
-              what={{ do: 'put', at, client: 'you', command: `x=${written}` }}
-            >{`${ui.put} x=${written}`}</Do>
+            <Do what={write}>{`${ui.put} ${write.command}`}</Do>
             <Do what={{ do: 'get', at, client: 'you', key: 'x' }}>{`${ui.read} x`}</Do>
             <Do what={{ do: 'snapshot', at }}>{ui.snapshot}</Do>
           </>
@@ -184,32 +183,5 @@ function Messages() {
         </>
       )}
     </fieldset>
-  );
-}
-
-function Clients() {
-  const { requests } = shown.value!.frame;
-  const { ui, remark } = words.value;
-  if (requests.length === 0) return null;
-  return (
-    <table class="clients">
-      <caption>{ui.clients}</caption>
-      <tbody>
-        {requests.slice(-5).map(({ id, client, at, text, state, answer }) => (
-          <tr key={id} class={state}>
-            <th scope="row">{client}</th>
-            <td>→ {nameOf(at)}</td>
-            <td>
-              <code>{text}</code>
-            </td>
-            <td>
-              {ui[state]}{' '}
-              {answer !== '' &&
-                (state === 'refused' ? <q>{remark(answer)}</q> : <code>{answer}</code>)}
-            </td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
   );
 }

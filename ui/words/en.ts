@@ -293,6 +293,7 @@ export const EN: Words = {
     step: (n, ms) => `Step ${n} · ${ms} ms`,
     leads: (who, term, commit) =>
       `${who} leads term ${term} and has committed ${commit === 0 ? 'nothing' : `up to entry ${commit}`}.`,
+    answeredBy: server => `answered by ${server}`,
     areDown: who => `Down: ${who}.`,
     begin: () => 'Nothing has happened yet.',
     heartbeat: who => `${who} sends heartbeats.`,

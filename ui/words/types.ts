@@ -64,6 +64,7 @@ export interface Sentences {
   step(n: number, ms: number): string;
   begin(): string;
   leads(who: string, term: number, commit: number): string;
+  answeredBy(server: string): string;
   areDown(who: string): string;
   heartbeat(who: string): string;
   timeout(who: string): string;

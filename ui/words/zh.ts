@@ -278,6 +278,7 @@ export const ZH: Words = {
     step: (n, ms) => `第 ${n} 步 · ${ms} 毫秒`,
     leads: (who, term, commit) =>
       `${who} 是任期 ${term} 的领导者，${commit === 0 ? '尚未提交条目' : `已提交到条目 ${commit}`}。`,
+    answeredBy: server => `由 ${server} 答复`,
     areDown: who => `宕机：${who}。`,
     begin: () => '还没有发生任何事情。',
     heartbeat: who => `${who} 发送心跳。`,

@@ -307,6 +307,16 @@ describe('going back', () => {
     expect(now.acts.map(({ after }) => after)).toEqual([40, 41]);
   });
 
+  test('a search for the next stop, and a move that was halted, leave no future behind', () => {
+    const open = new Player(run, Raft);
+    for (let i = 0; i < 30; i++) open.forward('turn');
+    const { frame, length, branches } = open.act({ do: 'crash', at: 1 });
+    expect(branches).toHaveLength(1);
+    open.go(frame.n + 20);
+    open.halt(frame.n + 5, length);
+    expect(open.act({ do: 'crash', at: 2 }).branches).toHaveLength(1);
+  });
+
   test('the same acts in another player give the same hashes', () => {
     const open = new Player(run, Raft);
     open.go(60);

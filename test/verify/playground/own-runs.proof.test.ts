@@ -3,7 +3,7 @@
 
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { type PageServer, servePage } from '../../../src/cli/demo/page-server.ts';
 import { Raft } from '../../../src/core/raft/raft.ts';
 import { Player } from '../../../ui/engine/player.ts';
@@ -52,6 +52,9 @@ describe.skipIf(path === null)('the playground', { timeout: PATIENCE_MS }, () =>
     context.setDefaultTimeout(PATIENCE_MS);
     page = await context.newPage();
   }, PATIENCE_MS);
+
+  // The tab keeps the sandbox's runs.
+  afterEach(() => page.evaluate('sessionStorage.clear()'));
 
   afterAll(async () => {
     await browser?.close();

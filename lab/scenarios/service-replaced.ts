@@ -44,12 +44,27 @@ export async function equalOperations(lab: ServiceLab): Promise<void> {
     await client.append('list', 'twice;');
     await client.get('list');
   });
-  // Both clients are new, so their requestIds are equal too.
-  const append: Script = client => client.append('list', 'same;');
-  await replaceEntry(lab, lab.connect(), append, successor =>
-    lab.run(append, lab.connect(successor)),
-  );
+  await replaceByEqualAppend(lab);
   await replaceByOwnDuplicate(lab, 'again;', 'again;');
+}
+
+/** Two clients send equal appends with equal requestIds, to a deposed leader and to its successor. */
+async function replaceByEqualAppend(lab: ServiceLab): Promise<void> {
+  const [one, other] = [await informedClient(lab), await informedClient(lab)];
+  const filler = await informedClient(lab);
+  const leader = await lab.leader();
+  const append: Script = client => client.append('list', 'same;');
+  const lastIndexOf = (id: number): number => lab.server(id).view()!.lastIndex;
+  const fillers: Task[] = [];
+  await replaceEntry(lab, one, append, async successor => {
+    other.link.near = successor;
+    await lab.run(append, other);
+    if (lastIndexOf(successor) <= lastIndexOf(leader) + 1) return;
+    // The successor has begun with an empty entry, so the old leader needs one more too.
+    filler.link.near = leader;
+    fillers.push(await appendUntilStored(lab, filler, 'filler;', leader));
+  });
+  await lab.join(fillers);
 }
 
 /**

@@ -73,6 +73,11 @@ test.each(MISTAKEN_ENTRIES)('with each seed and timeout: $name', async bug => {
   }
 });
 
+test.each(MISTAKEN_ENTRIES.slice(0, 2))('on a Raft with empty entries too: $name', async bug => {
+  const run = { edits: bug.edits, raftEdits: ALL_DESIGNS, names: [bug.scenario] };
+  expect(namesOf((await serviceResult(run)).failure)).toBe(bug.named);
+});
+
 test.each<[string, string, Edit]>([
   [
     'writeRepeated duplicateExecuted',

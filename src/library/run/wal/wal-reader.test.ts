@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { sqlite } from '../../sqlite/native.ts';
 import type { Locks } from './lock-guard.ts';
-import { WalReader } from './wal-reader.ts';
+import { NotInWalMode, WalReader } from './wal-reader.ts';
 
 const NOTHING = { pageSize: 0, pageCount: 0, chunk: () => new Uint8Array() };
 
@@ -105,4 +105,97 @@ test('rule 18: a loss during a move lets no answer pass', async () => {
   db.exec('INSERT INTO t VALUES (1)');
   await expect(reader.move()).rejects.toThrow('may be wrong');
   expect(() => reader.hasChanges).toThrow('may be wrong');
+});
+
+test('rule 25: a batch ends at its mark, and the next one has the rest', async () => {
+  const { db, reader, take } = await followed();
+  db.exec("INSERT INTO t VALUES ('first')");
+  const mark = reader.mark();
+  db.exec("INSERT INTO u VALUES ('second')");
+  await reader.move(true);
+  expect(reader.unsentBytes).toBe(0);
+  expect(await take()).not.toContain('second');
+  expect(await take()).toContain('second');
+  const later = reader.mark();
+  expect([later === mark, later === reader.mark()]).toEqual([false, true]);
+  reader.unmark();
+  db.exec("INSERT INTO t VALUES ('third')");
+  expect(await take()).toContain('third');
+});
+
+test('it counts the bytes that wait for a batch, and those that keep the WAL from beginning again', async () => {
+  const { db, reader } = await followed();
+  await reader.checkpoint();
+  db.exec('INSERT INTO t VALUES (1); INSERT INTO u VALUES (1)');
+  await reader.move(true);
+  expect([reader.unsentBytes, reader.walBytes]).toEqual([8192, 8192]);
+  db.exec('PRAGMA wal_checkpoint');
+  expect(reader.walBytes).toBe(8192);
+  await reader.move(true);
+  expect(reader.walBytes).toBe(0);
+  const batch = reader.take();
+  await batch.next();
+  expect([reader.isSending, reader.unsentBytes]).toEqual([true, 0]);
+  await batch.return();
+  expect(reader.isSending).toBe(false);
+});
+
+test.each([3, 9, 18])(
+  'rule 6: a commit of %i MiB has each of its pages in the batch',
+  async mib => {
+    const { path, db, reader } = await followed();
+    db.exec(`PRAGMA wal_autocheckpoint = 0; INSERT INTO t VALUES (randomblob(${mib * 2 ** 20}))`);
+    await reader.checkpoint();
+    expect([reader.walBytes, fs.statSync(path).size > mib * 2 ** 20]).toEqual([0, true]);
+    const file = fs.readFileSync(path);
+    let [equal, pageCount] = [0, 0];
+    for await (const { pages, size } of reader.take()) {
+      for (const [n, bytes] of pages)
+        equal += Number(file.subarray((n - 1) * 4096, n * 4096).equals(bytes));
+      pageCount = size?.pageCount ?? 0;
+    }
+    expect([equal, pageCount]).toEqual([file.length / 4096 - 1, file.length / 4096]);
+  },
+);
+
+test('rule 9: a WAL that is shorter than its index ends the reader for good', async () => {
+  const { path, db, reader, take } = await followed();
+  db.exec('INSERT INTO t VALUES (1)');
+  fs.truncateSync(`${path}-wal`, 40);
+  await expect(take()).rejects.toThrow('shorter than its index');
+  for (const look of [() => reader.checkFiles(), () => reader.mark()])
+    expect(look).toThrow('shorter');
+});
+
+test('a closed reader has released the file, and reads nothing', async () => {
+  const { db, reader, take } = await followed();
+  await reader.close();
+  await expect(take()).rejects.toThrow('is closed');
+  expect([reader.stats, db.prepare('PRAGMA journal_mode = DELETE').get()]).toEqual([
+    [],
+    { journal_mode: 'delete' },
+  ]);
+});
+
+test('rule 4: it switches a file to WAL unless that keeps its mode, and an untouched file has no changes', async () => {
+  using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-wal-'));
+  const path = join(folder.path, 'data.db');
+  using db = new (sqlite().DatabaseSync)(path);
+  db.exec('PRAGMA synchronous = OFF; CREATE TABLE t (a)');
+  const pagesWith = async (pageSize: number, writtenAtMs: number | null, keepsMode: boolean) => {
+    const stored = { ...NOTHING, pageSize };
+    const reader = new WalReader({
+      path,
+      spillPath: `${path}.unsent`,
+      stored,
+      writtenAtMs,
+      keepsMode,
+    });
+    const parts = await Array.fromAsync(reader.take()).finally(() => reader.close());
+    return [parts.flatMap(({ pages }) => pages).length, parts.at(-1)!.size!.pageCount];
+  };
+  await expect(pagesWith(4096, null, true)).rejects.toThrow(NotInWalMode);
+  expect(await pagesWith(4096, null, false)).toEqual([2, 2]);
+  expect(await pagesWith(4096, fs.statSync(path).mtimeMs, true)).toEqual([0, 2]);
+  expect(await pagesWith(512, fs.statSync(path).mtimeMs, true)).toEqual([2, 2]);
 });

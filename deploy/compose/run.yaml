@@ -11,6 +11,8 @@ x-member: &member
     KONTIKI_PEERS: app-0,app-1,app-2
     KONTIKI_SECRET: ${SECRET:?put SECRET into .env}
     KONTIKI_SQL_TOKEN: ${SQL_TOKEN:?put SQL_TOKEN into .env}
+    # The addresses from which your reverse proxy reaches the containers, or `none` if clients connect directly.
+    KONTIKI_PROXIES: ${PROXIES:?put PROXIES into .env, with the addresses of your reverse proxy or none}
     KONTIKI_REFUSE_EMPTY_CLUSTER: ${HAS_DATA:-false}
     KONTIKI_ADMIN_PORT: 3001
     PORT: 3000

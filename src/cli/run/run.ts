@@ -18,10 +18,11 @@ import { parsePort } from '../terminal/values.ts';
 import { type DataFlags, dataSettingsOf } from './data-settings.ts';
 import { ELECTION_MS_MIN, parseElectionTimeout } from './election-timeout.ts';
 import { freeBuffersInTime } from './free-buffers.ts';
+import { type PortFlags, portSettingsOf } from './port-settings.ts';
 import { type LogFlags, runLogger } from './run-log.ts';
 import { runUnderInit } from './under-init.ts';
 
-export interface RunFlags extends DataFlags, LogFlags {
+export interface RunFlags extends DataFlags, LogFlags, PortFlags {
   readonly ready: string;
   readonly port?: number;
   readonly dataDir?: string;
@@ -93,6 +94,7 @@ export function settingsOf(
   if (dataDir !== undefined) checkExpandedOrFound('--data-dir', dataDir);
   return {
     ...{ data: dataSettingsOf(flags, env), ready: flags.ready, sqlToken },
+    ...portSettingsOf(flags, env),
     ...{ startMs: flags.startTimeout, stopMs: flags.stopTimeout },
     name: variable(env, 'KONTIKI_NAME') ?? NAME,
     dataDir,

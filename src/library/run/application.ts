@@ -13,9 +13,16 @@ import type {
   StoredPages,
   Unready,
 } from './launcher/site.ts';
+import { earlierListeners, ListeningPorts, type PortRules } from './process/listening-ports.ts';
 import { ProcessGroup } from './process/process-group.ts';
-import { listeningPortsOf } from './process/process-list.ts';
-import { type Answer, ask, freePort, LOOPBACK, type ReadyRequest } from './process/ready-check.ts';
+import {
+  freePort,
+  LOOPBACK,
+  type ReadyCheck,
+  readinessAt,
+  silenceText,
+} from './process/ready-check.ts';
+import type { Listener } from './process/tcp-sockets.ts';
 import { UploadWatch } from './process/upload-watch.ts';
 import type { Attachment } from './wal/follow-database.ts';
 import { KEEP_LOCKS, lostLocksText } from './wal/lock-guard.ts';
@@ -23,7 +30,8 @@ import { KEEP_LOCKS, lostLocksText } from './wal/lock-guard.ts';
 export interface CommandSettings {
   readonly command: readonly string[];
   readonly env: NodeJS.ProcessEnv;
-  readonly ready: ReadyRequest;
+  readonly ready: ReadyCheck;
+  readonly portRules: PortRules;
 }
 
 interface ApplicationParts extends CommandSettings {
@@ -33,14 +41,13 @@ interface ApplicationParts extends CommandSettings {
 
 const HEARTBEAT_MS = 1000;
 const RESTORE_MS = 3000;
-/** The processes are inspected at most this often, because that reads many files. */
-const INSPECT_MS = 2000;
 
 export class LocalApplication implements Application {
   host: string = LOOPBACK[0];
   hasListened = false;
   mustRestart = false;
   readonly port: number;
+  readonly ports: ListeningPorts;
   readonly exited: Promise<Exit>;
   readonly #parts: ApplicationParts;
   readonly #group: ProcessGroup;
@@ -48,9 +55,8 @@ export class LocalApplication implements Application {
   readonly #attachment: Attachment;
   readonly #timer: NodeJS.Timeout;
   #hasWarnedOfLocks = false;
-  #otherPorts = { ports: [] as number[], at: performance.now() };
 
-  private constructor(parts: ApplicationParts, port: number) {
+  private constructor(parts: ApplicationParts, port: number, earlier: readonly Listener[]) {
     const { command, env, data, log } = parts;
     this.#parts = parts;
     this.port = port;
@@ -59,6 +65,7 @@ export class LocalApplication implements Application {
     const variables = { ...env, PORT: String(port), HOST: LOOPBACK[0] };
     this.#group = new ProcessGroup(command, variables, data.local.recordPath);
     this.exited = this.#group.exited;
+    this.ports = new ListeningPorts(parts.portRules, earlier, this, this.#group);
     this.#timer = setInterval(() => data.local.stillOwns(), HEARTBEAT_MS);
     const { id } = this.#group;
     if (id !== undefined)
@@ -66,7 +73,8 @@ export class LocalApplication implements Application {
   }
 
   static async start(parts: ApplicationParts): Promise<LocalApplication> {
-    return new LocalApplication(parts, await freePort());
+    const earlier = await earlierListeners(parts.portRules);
+    return new LocalApplication(parts, await freePort(), earlier);
   }
 
   get output(): string[] {
@@ -79,31 +87,23 @@ export class LocalApplication implements Application {
 
   async probe(): Promise<Unready | null> {
     for (const host of this.hasListened ? [this.host] : LOOPBACK) {
-      const answer = await ask(host, this.port, this.#parts.ready);
-      if (answer === 'refused') continue;
+      const problem = await readinessAt(host, this.port, this.#parts.ready);
+      if (problem === 'refused') continue;
       [this.host, this.hasListened] = [host, true];
-      // The text is stored and logged, and a query may have a token.
-      const text = problemOf(answer, this.#parts.ready.path.replace(/\?.*/, '?…'));
-      return text === null ? null : { status: typeof answer === 'number' ? answer : null, text };
+      return problem;
     }
-    if (performance.now() - this.#otherPorts.at > INSPECT_MS) {
-      const ports = listeningPortsOf(this.#group.processes);
-      this.#otherPorts = { ports: [...new Set(ports)], at: performance.now() };
-    }
-    const ports = this.#otherPorts.ports.filter(port => port !== this.port);
-    const seen =
-      ports.length === 0
-        ? '. It may still be starting, or hang'
-        : `, but it listens on ${ports.join(' and ')}`;
-    const text = `nothing listens on port ${this.port} of loopback${seen}. The application must listen on $PORT. If it takes a flag or another variable, pass $PORT on with sh -c`;
-    return { status: null, text };
+    return {
+      status: null,
+      text: silenceText(this.port, this.#parts.ready, await this.ports.all()),
+    };
   }
 
   hasReadMore(requests: Iterable<OpenRequest>): boolean {
     return this.#uploads.hasReadMore(requests);
   }
 
-  attach(stored: StoredPages, signal: AbortSignal, context: StartContext): Promise<Changes> {
+  async attach(stored: StoredPages, signal: AbortSignal, context: StartContext): Promise<Changes> {
+    await this.ports.check(this.#parts.ready);
     const running = { group: this.#group, signal, log: this.#parts.log };
     const [probe, lostLocks] = [() => this.probe(), this.#lostLocks.bind(this)];
     return this.#attachment.attach({ ...running, probe, lostLocks }, stored, context);
@@ -118,6 +118,7 @@ export class LocalApplication implements Application {
   }
 
   async close(): Promise<void> {
+    this.ports.close();
     // The application may be restoring the folder, and a kill would leave half of it.
     if (this.#parts.data.local.isLost) await waitAtMost(systemClock, RESTORE_MS, this.exited);
     await this.#group.kill();
@@ -142,15 +143,4 @@ export class LocalApplication implements Application {
     this.#hasWarnedOfLocks = true;
     this.mustRestart ||= mustRestart;
   }
-}
-
-function problemOf(answer: Exclude<Answer, 'refused'>, path: string): string | null {
-  if (answer === 'silent') return `GET ${path} gets no answer`;
-  if (answer === 'broken') return `GET ${path} gets no answer in plain HTTP`;
-  if (answer >= 200 && answer < 300) return null;
-  const advice =
-    answer >= 500
-      ? ''
-      : '. --ready must be a path that answers 2xx without a login. If the application insists on its public host name or on HTTPS, give the whole public URL';
-  return `GET ${path} answers ${answer}${advice}`;
 }

@@ -635,8 +635,16 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     impact: 'degraded',
     meaning:
       "The node can't connect to the client port of another node that runs. While that one is active, this node's requests wait, and it is not ready.",
+    advice: "Let the nodes reach each other's --port in your firewall or network policy.",
+  },
+  PORT_UNGUARDED: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'The application has opened a TCP port beyond loopback. Writes at that port are acknowledged before they are replicated, so a failover can lose them. A start at which the port is open fails.',
     advice:
-      "Let the nodes reach each other's --port in your firewall or network policy, and check the other node's HOST.",
+      'Let the application listen on 127.0.0.1, and relay the port with --tcp. If no client writes there or can reach it, restart each node with --allow-port.',
   },
   SIZE_MISMATCH: {
     severity: 'warning',

@@ -79,23 +79,30 @@ export class Majority {
   }
 }
 
-export async function proxyFor(route: Route | null, options: Partial<ProxyOptions> = {}) {
-  const [port] = (await freePorts(1)) as [number];
+export interface TestOptions extends Partial<ProxyOptions> {
+  /** The application's port for a --tcp at `tcpPort`. */
+  readonly ownPort?: number;
+}
+
+export async function proxyFor(route: Route | null, options: TestOptions = {}) {
+  const [port, tcpPort] = (await freePorts(2)) as [number, number];
   const logged: string[] = [];
   const log = (_: string, line: string) => void logged.push(line);
-  const proxy = new ProxyServer({ log, peerSockets: socketsWith(1), ...options });
+  const tcp = options.ownPort === undefined ? [] : [{ port: tcpPort, own: options.ownPort }];
+  const defaults = { peerSockets: socketsWith(1), proxies: 'none', hasHttp: true } as const;
+  const proxy = new ProxyServer({ log, tcp, ...defaults, ...options });
   const router = { route, epoch: 1, isLive: true, isReady: true, onTick() {} };
-  await proxy.listen(HOST, port);
+  await proxy.listen({ host: HOST, port });
   proxy.routeBy(router);
   const timer = setInterval(() => router.onTick(), 10);
   onTestFinished(() => {
     clearInterval(timer);
     return proxy.close(0);
   });
-  return { proxy, router, port, logged };
+  return { proxy, router, port, tcpPort, logged };
 }
 
-export async function proxiesBefore(port: number, options: Partial<ProxyOptions> = {}) {
+export async function proxiesBefore(port: number, options: TestOptions = {}) {
   const majority = new Majority();
   const { gate } = majority;
   const local = { epoch: 1, key: 'key', host: HOST, port, gate, requests: new OpenRequests() };
@@ -123,7 +130,7 @@ export async function listening(server: Server): Promise<number> {
 
 export async function setUp(
   listener: http.RequestListener = (_, response) => response.end('ok'),
-  options: Partial<ProxyOptions> = {},
+  options: TestOptions = {},
 ) {
   const seen: http.IncomingMessage[] = [];
   const application = http.createServer((request, response) => {

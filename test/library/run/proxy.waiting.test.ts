@@ -150,7 +150,7 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
     await expect.poll(() => client.received).toMatch(/^HTTP\/1.1 413.*too large/s);
   });
 
-  test("headers keep their spelling and order, and a private sender's X-Forwarded-For stays", async () => {
+  test("headers keep their spelling and order, and a local sender's X-Forwarded-For stays", async () => {
     const { seen, ...nodes } = await setUp((_, response) =>
       response
         .writeHead(201, 'Made', [

@@ -14,6 +14,7 @@ const CHART = 'deploy/helm/kontiki-app';
 const OF_MANUAL = samplesOf('docs/operate/deploy-with-disks.md', 'yaml')[0]!.text;
 const OF_REFERENCE = samplesOf('docs/reference/helm-app.md', 'yaml')[0]!.text;
 const OF_EXAMPLE = textOf('examples/seats/values.yaml');
+const RUN = '{ run: true, proxies: none }';
 
 const directory = suiteDirectory();
 
@@ -70,7 +71,7 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
   });
 
   test('the reference names each variable, and the guides read those that are meant for the program', () => {
-    const names = Object.keys({ ...variablesOf('import: true'), ...variablesOf('run: true') });
+    const names = Object.keys({ ...variablesOf('import: true'), ...variablesOf(RUN) });
     const reference = textOf('docs/reference/helm-app.md');
     expect(names.filter(name => !reference.includes(`\`${name}\``))).toEqual([]);
     const pages = ['docs/guide/orms.md', 'docs/guide/prepare-project.md'];
@@ -80,18 +81,25 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
   });
 
   test('kontiki run gets its directory, location, release and probes', () => {
-    expect(variablesOf('run: true')).toMatchObject({
+    expect(variablesOf(RUN)).toMatchObject({
       KONTIKI_DATA_DIR: '/data/node',
+      KONTIKI_PROXIES: 'none',
       KONTIKI_BACKUP: 's3://backups/live/shop',
       KONTIKI_RELEASE: { fieldRef: { fieldPath: "metadata.labels['controller-revision-hash']" } },
     });
+    for (const proxies of ['[10.42.0.0/16, "fd00::5"]', '"10.42.0.0/16, fd00::5"'])
+      expect(variablesOf(`{ run: true, proxies: ${proxies} }`).KONTIKI_PROXIES).toBe(
+        '10.42.0.0/16,fd00::5',
+      );
     // The application gets all other variables, and may have a DATA_DIR of its own.
-    expect(variablesOf('{ run: true, env: { DATA_DIR: /data/app } }').DATA_DIR).toBe('/data/app');
+    expect(variablesOf('{ run: true, proxies: none, env: { DATA_DIR: /data/app } }').DATA_DIR).toBe(
+      '/data/app',
+    );
     const withBackup = (backup: string) =>
-      variablesOf(`{ run: true, backup: { bucket: "", ${backup} } }`);
+      variablesOf(`{ run: true, proxies: none, backup: { bucket: "", ${backup} } }`);
     expect(withBackup('existingClaim: a').KONTIKI_BACKUP).toBe('/backups');
     expect(withBackup('required: false')).not.toHaveProperty('KONTIKI_BACKUP');
-    const [{ readinessProbe, livenessProbe }] = podOf(render('run: true')).spec.containers;
+    const [{ readinessProbe, livenessProbe }] = podOf(render(RUN)).spec.containers;
     expect(readinessProbe.httpGet.path).toBe('/_kontiki/ready');
     expect(livenessProbe.httpGet.path).toBe('/_kontiki/live');
   });
@@ -204,8 +212,13 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     ['port: 7000', 'must differ'],
     ['preStopSeconds: 70', 'must be longer'],
     ['env: { DATA_DIR: data }', 'remove env.DATA_DIR'],
-    ['{ run: true, import: true }', 'kontiki replace'],
-    ['{ run: true, env: { KONTIKI_RELEASE: a } }', 'remove env.KONTIKI_RELEASE'],
+    ['{ run: true, proxies: none, import: true }', 'kontiki replace'],
+    ['{ run: true, proxies: none, env: { KONTIKI_RELEASE: a } }', 'remove env.KONTIKI_RELEASE'],
+    ['run: true', 'needs `proxies`'],
+    ['{ run: true, proxies: null }', 'needs `proxies`'],
+    ['proxies: none', 'only for `kontiki run`'],
+    ['{ run: true, proxies: [none, 10.0.0.1] }', 'must stand alone'],
+    ['{ run: true, proxies: [10.0.0.0/33] }', 'no IP address'],
     ['fullnameOverride: 1shop', 'must begin with a letter'],
   ])('%s is refused', (changes, text) => expect(() => render(changes)).toThrow(text));
 

@@ -1,5 +1,6 @@
 // `kontiki run` and the chart of the last release are upgraded, by the manual and under writes.
 
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { samplesOf } from '../../compat/docs/pages.ts';
@@ -69,7 +70,15 @@ export async function upgradeUploads(lab: Lab, project: string) {
     const chart = 'node_modules/kontiki/deploy/helm/kontiki-app';
     await shop.manual('--from-env-file=bucket.env');
     await shop.manual('shop-token');
-    await shop.manual(`install shop ${chart} -f values.yaml\n`, { [chart]: './released-chart' });
+    // The chart of 0.13 has no value `proxies`.
+    const values = join(project, 'values.yaml');
+    writeFiles(project, {
+      'released.yaml': readFileSync(values, 'utf8').replace(/^proxies:.*\n/m, ''),
+    });
+    await shop.manual(`install shop ${chart} -f values.yaml\n`, {
+      [chart]: './released-chart',
+      'values.yaml': 'released.yaml',
+    });
     await shop.rolledOut();
     await shop.serve();
   });

@@ -214,7 +214,7 @@ export class Epoch {
     this.servesSince = Math.floor(wallOf(clock));
     const after = secondsSince(clock, begunAt);
     log('info', `the application serves on this node${withRelease(release)}, after ${after}`);
-    const address = { host: application.host, port: application.port };
+    const address = { host: application.host, port: application.port, ports: application.ports };
     return { ...serving, ...address, gate, requests: new OpenRequests() };
   }
 

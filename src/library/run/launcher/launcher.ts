@@ -204,6 +204,7 @@ export class Launcher implements Router {
       ),
       ...localProblem('COPY_NOT_READY', this.#state.kind !== 'running' && this.#checks.unreadyText),
       ...localProblem('PORT_BLOCKED', unreached.length > 0 && unreached.join(' ')),
+      ...localProblem('PORT_UNGUARDED', this.route?.gate && this.route.ports?.problem),
     ];
   }
 

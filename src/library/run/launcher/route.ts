@@ -3,6 +3,15 @@
 import type { Serving } from '../decisions/roster.ts';
 import type { Gate } from './gate.ts';
 import type { OpenRequests } from './open-requests.ts';
+import type { ApplicationPorts } from './site.ts';
+
+/** One --tcp. */
+export interface TcpPort {
+  /** The clients' port on this node. */
+  readonly port: number;
+  /** The application's port. It is the same on all nodes, so launchers name the port by it. */
+  readonly own: number;
+}
 
 /** The port of another launcher's proxy. */
 export interface LauncherPort extends Pick<Serving, 'node' | 'host' | 'port'> {
@@ -13,6 +22,7 @@ export interface LauncherPort extends Pick<Serving, 'node' | 'host' | 'port'> {
 export interface LocalRoute extends Omit<Serving, 'node'> {
   readonly gate: Gate;
   readonly requests: OpenRequests;
+  readonly ports?: ApplicationPorts | undefined;
 }
 
 /** With a gate, its address is that of this node's application. Otherwise it is that of the active launcher. */

@@ -120,10 +120,21 @@ export interface StartContext {
   privatePaths(): readonly string[];
 }
 
+/** What is known about the ports of a running application. */
+export interface ApplicationPorts {
+  /** Rule 41: the detail of PORT_UNGUARDED, or null. */
+  readonly problem: string | null;
+  /** Rule 45: it has answered its ready path twice on one connection. */
+  readonly keepsConnections: boolean;
+  /** Rule 40: the address of loopback at which only this instance listens on the port. Null if there is none. */
+  hostOf(ownPort: number): string | null;
+}
+
 export interface Application {
   /** The address at which it has answered. */
   readonly host: string;
   readonly port: number;
+  readonly ports?: ApplicationPorts;
   /** Resolves when the command's first process has ended. */
   readonly exited: Promise<Exit>;
   /** The total time for which the launcher has suspended it. */

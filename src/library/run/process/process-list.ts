@@ -1,6 +1,7 @@
 // What Linux shows about other processes. On other systems, and for the processes of other users, these lists are empty.
 
 import * as fs from 'node:fs';
+import { hasCode } from '../../../core/base/files.ts';
 
 export const HAS_PROCESS_LIST = process.platform === 'linux' && fs.existsSync('/proc/self/stat');
 
@@ -59,42 +60,15 @@ export function userOf(path: string): number | undefined {
   return allProcesses().find(pid => pid !== process.pid && openedBy([pid]).includes(path));
 }
 
-export function listeningPortsOf(pids: readonly number[]): number[] {
-  const opened = openedBy(pids);
-  return tcpSockets()
-    .filter(({ isListening, name }) => isListening && opened.includes(name))
-    .map(({ port }) => port);
-}
-
-interface TcpSocket {
-  /** As in openedBy(). */
-  readonly name: string;
-  readonly isListening: boolean;
-  readonly port: number;
-  readonly peerPort: number;
-  readonly unsentBytes: number;
-  readonly unreadBytes: number;
-}
-
-/** Those of all processes in this network namespace. */
-export function tcpSockets(): TcpSocket[] {
-  const lines = ['tcp', 'tcp6'].flatMap(name =>
-    orElse('', () => fs.readFileSync(`/proc/net/${name}`, 'latin1'))
-      .split('\n')
-      .slice(1, -1),
-  );
-  const hexAt = (pair: string, i: number) => Number.parseInt(pair.split(':')[i]!, 16);
-  return lines.map(line => {
-    const [, own = '', peer = '', state, queues = '', , , , , inode] = line.trim().split(/\s+/);
-    return {
-      name: `socket:[${inode}]`,
-      isListening: state === '0A',
-      port: hexAt(own, 1),
-      peerPort: hexAt(peer, 1),
-      unsentBytes: hexAt(queues, 0),
-      unreadBytes: hexAt(queues, 1),
-    };
-  });
+/** The user ids of a process whose files the launcher may not inspect. Empty for any other process. */
+export function hiddenUsersOf(pid: number): number[] {
+  try {
+    fs.readlinkSync(`${folderOf(pid) ?? '/proc/self'}/exe`);
+    return [];
+  } catch (error) {
+    if (!hasCode(error, 'EACCES', 'EPERM')) return [];
+    return (/^Uid:\s+(.*)/m.exec(textOf(pid, 'status'))?.[1]?.split(/\s+/) ?? []).map(Number);
+  }
 }
 
 export function allProcesses(): number[] {

@@ -4,7 +4,7 @@
 import { ShortLivedSet } from '../../../core/base/short-lived-set.ts';
 import type { Route } from '../launcher/route.ts';
 import type { Counts } from './counts.ts';
-import type { Exchange } from './exchange.ts';
+import type { Routed } from './routed.ts';
 
 export interface HoldLimits {
   readonly count: number;
@@ -23,12 +23,12 @@ export class Admission {
   readonly #routeOf: () => Route | null;
   readonly #counts: Counts;
   /** A request counts as held once, however often it comes back. */
-  readonly #counted = new WeakSet<Exchange>();
+  readonly #counted = new WeakSet<Routed>();
   /** In the order in which they are sent. */
-  readonly #held: Exchange[] = [];
+  readonly #held: Routed[] = [];
   /** Requests that are repeated once their route has changed, or at this time. */
-  readonly #lost = new Map<Exchange, { readonly key: string; readonly at: number }>();
-  readonly #unanswered = new ShortLivedSet<Exchange>();
+  readonly #lost = new Map<Routed, { readonly key: string; readonly at: number }>();
+  readonly #unanswered = new ShortLivedSet<Routed>();
   /** The key of the route to which the window belongs. */
   #key: string | undefined;
   #window = WINDOW.min;
@@ -47,46 +47,46 @@ export class Admission {
     return this.#held.length + this.#lost.size;
   }
 
-  admit(exchange: Exchange): void {
-    if (this.#held.length >= this.#limits.count) return exchange.refuse();
-    if (isMisdirected(exchange, this.#routeOf())) return exchange.refuse();
-    this.#held.push(exchange);
+  admit(request: Routed): void {
+    if (this.#held.length >= this.#limits.count) return request.refuse();
+    if (isMisdirected(request, this.#routeOf())) return request.refuse();
+    this.#held.push(request);
     this.#release();
   }
 
-  returned(exchange: Exchange): void {
-    if (this.#unanswered.delete(exchange)) {
+  returned(request: Routed): void {
+    if (this.#unanswered.delete(request)) {
       this.#window = Math.max(WINDOW.min, this.#unanswered.size / 2);
       this.#isPaused = true;
     }
-    this.#held.unshift(exchange);
+    this.#held.unshift(request);
   }
 
-  lost(exchange: Exchange, key: string): void {
-    this.#unanswered.delete(exchange);
-    this.#lost.set(exchange, { key, at: performance.now() + REPEAT_MS });
+  lost(request: Routed, key: string): void {
+    this.#unanswered.delete(request);
+    this.#lost.set(request, { key, at: performance.now() + REPEAT_MS });
   }
 
-  answered(exchange: Exchange): void {
-    if (this.#lost.delete(exchange)) return;
-    if (this.#unanswered.delete(exchange)) return this.#release();
-    const at = this.#held.indexOf(exchange);
+  answered(request: Routed): void {
+    if (this.#lost.delete(request)) return;
+    if (this.#unanswered.delete(request)) return this.#release();
+    const at = this.#held.indexOf(request);
     if (at >= 0) this.#held.splice(at, 1);
   }
 
   tick(now: number): void {
     const route = this.#routeOf();
-    for (const [exchange, { key, at }] of this.#lost) {
+    for (const [request, { key, at }] of this.#lost) {
       if (route?.key === key && now < at) continue;
-      this.#lost.delete(exchange);
-      this.#held.unshift(exchange);
+      this.#lost.delete(request);
+      this.#held.unshift(request);
     }
-    for (const exchange of [...this.#held]) {
-      const waitedMs = now - exchange.arrivedAt;
-      if (exchange.client.hasEnded && waitedMs >= ABANDONED_MS) exchange.client.destroy();
-      else if (waitedMs >= this.#limits.ms || isMisdirected(exchange, route)) exchange.refuse();
-      else if (route === null && !this.#counted.has(exchange)) {
-        this.#counted.add(exchange);
+    for (const request of [...this.#held]) {
+      const waitedMs = now - request.arrivedAt;
+      if (request.client.hasEnded && waitedMs >= ABANDONED_MS) request.abandon();
+      else if (waitedMs >= this.#limits.ms || isMisdirected(request, route)) request.refuse();
+      else if (route === null && !this.#counted.has(request)) {
+        this.#counted.add(request);
         this.#counts.held += 1;
       }
     }
@@ -103,11 +103,11 @@ export class Admission {
     this.#follow(route);
     this.#isReleasing = true;
     while (this.#held.length > 0 && this.#unanswered.size < this.#window) {
-      const exchange = this.#held.shift()!;
-      if (isMisdirected(exchange, route)) exchange.refuse();
+      const request = this.#held.shift()!;
+      if (isMisdirected(request, route)) request.refuse();
       else {
-        this.#unanswered.add(exchange);
-        exchange.send(route);
+        this.#unanswered.add(request);
+        request.send(route);
       }
     }
     this.#isReleasing = false;
@@ -122,6 +122,6 @@ export class Admission {
 }
 
 /** A forwarded request is never forwarded again, and a client that forges the header gets only a refusal. */
-function isMisdirected({ key }: Exchange, route: Route | null): boolean {
+function isMisdirected({ key }: Routed, route: Route | null): boolean {
   return key !== undefined && !(route?.gate && route.key === key);
 }

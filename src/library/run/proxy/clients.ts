@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { CLOSE, ownAnswer } from './headers.ts';
 import { type Request, requestOf } from './heads.ts';
 import { InvalidMessage, MessageReader } from './message-reader.ts';
+import type { Proxies } from './proxies.ts';
 import { type Sender, senderAt } from './sender.ts';
 
 /** Longer than load balancers keep an idle connection, so that they close it first. */
@@ -24,6 +25,7 @@ export interface ClientListener {
 }
 
 export interface ClientsHost {
+  readonly proxies: Proxies;
   /** It must set the client's listener, and later call finish(). */
   requested(client: Client, request: Request): void;
   /** Takes a connection that begins with a TLS handshake. Null if the peers have no encryption. */
@@ -42,11 +44,16 @@ export class Clients {
     this.#max = max;
   }
 
-  /** At the limit, the longest idle connection makes room. */
-  accept(socket: Socket, isEncrypted: boolean): void {
+  /** At the limit, the longest idle connection makes room. Returns null if there is none. */
+  accept(socket: Socket, isEncrypted: boolean): Client | null {
     if (this.all.size >= this.#max) this.idle.values().next().value?.destroy();
-    if (this.all.size >= this.#max) socket.destroy();
-    else this.all.add(new Client(socket, isEncrypted, this));
+    if (this.all.size >= this.#max) {
+      socket.destroy();
+      return null;
+    }
+    const client = new Client(socket, isEncrypted, this);
+    this.all.add(client);
+    return client;
   }
 
   closeOverdue(now: number): void {
@@ -58,7 +65,7 @@ export class Client {
   readonly socket: Socket;
   readonly isEncrypted: boolean;
   readonly sender: Sender;
-  readonly reader = new MessageReader();
+  readonly reader = new MessageReader('requests');
   /** Null between requests. */
   listener: ClientListener | null = null;
   /** It sends no more, but may still read. */
@@ -70,12 +77,18 @@ export class Client {
   constructor(socket: Socket, isEncrypted: boolean, clients: Clients) {
     this.socket = socket;
     this.isEncrypted = isEncrypted;
-    this.sender = senderAt(socket.remoteAddress ?? 'unknown');
+    this.sender = senderAt(socket.remoteAddress ?? 'unknown', clients.host.proxies);
     this.#clients = clients;
     clients.idle.add(this);
     socket.on('data', this.#received).on('end', this.#ended);
     socket.on('drain', () => this.listener?.clientDrained());
     socket.on('error', () => {}).on('close', () => this.destroy());
+  }
+
+  /** For a port of --tcp, whose bytes are neither HTTP nor another launcher's handshake. Set `listener` in the same turn. */
+  skipHttp(): void {
+    this.#state = 'open';
+    this.#clients.idle.delete(this);
   }
 
   /** Call it after reading from `reader`. */
@@ -97,6 +110,13 @@ export class Client {
   expire(): void {
     if (this.#state === 'closing' || !this.reader.hasPartialHead) this.destroy();
     else this.#close(ownAnswer(408, 'The headers of the request took too long.', CLOSE));
+  }
+
+  /** As destroy(), but the client can tell that from an orderly close. */
+  reset(): void {
+    const { socket } = this;
+    if (!this.isEncrypted && !socket.destroyed && socket.writable) socket.resetAndDestroy();
+    this.destroy();
   }
 
   destroy(): void {

@@ -1,11 +1,12 @@
 // Decides how a connection for a route is made: from which address to the application, and with which encryption to a launcher.
 
-import { isIP } from 'node:net';
+import { isIP, Socket } from 'node:net';
 import { messageOf } from '../../../core/base/errors.ts';
 import { tlsProblem } from '../../../core/tls/problems.ts';
-import { isLoopback } from '../../../core/transport/address.ts';
+import { type HostPort, isLoopback } from '../../../core/transport/address.ts';
 import { KEEP_ALIVE_MS, lookupFor, type SocketLayer } from '../../../core/transport/tcp/sockets.ts';
 import type { LauncherPort, LocalRoute } from '../launcher/route.ts';
+import { KeepAlive } from './keep-alive.ts';
 import { type Sender, SourceAddresses } from './sender.ts';
 import { type Destination, ReadingSocket } from './upstreams.ts';
 
@@ -17,6 +18,7 @@ export class Destinations {
   readonly #sources: SourceAddresses;
   /** New names would be hashed again for each request. */
   readonly #last = new WeakMap<Sender, { route: LocalRoute; destination: Destination }>();
+  readonly #keepAlive = new WeakMap<LocalRoute, KeepAlive>();
 
   /** @param peerSockets Null if the peers have no encryption. */
   constructor(peerSockets: SocketLayer | null, sources = new SourceAddresses()) {
@@ -33,22 +35,35 @@ export class Destinations {
     return destination;
   }
 
-  /** Only a client on loopback reaches the application from loopback. */
+  /** For a connection of --tcp. */
+  ownPort(route: LocalRoute, port: number, sender: Sender, arrival: string): Destination {
+    const host = route.ports === undefined ? route.host : route.ports.hostOf(port);
+    const dial = (ready: () => void): Socket =>
+      host === null
+        ? new Socket().destroy(
+            new Error('it does not listen on that port of loopback, or another program does too'),
+          )
+        : this.#dial({ host, port }, sender, arrival, ready);
+    return { name: '', ownName: '', isApplication: true, dial };
+  }
+
   #toApplication(route: LocalRoute, sender: Sender, arrival: string): Destination {
-    const { key, port } = route;
-    const isLocal = isLoopback(sender.address);
-    const dial = (ready: () => void) => {
-      const socket = new ReadingSocket().setNoDelay(true);
-      if (isLocal) return socket.connect({ host: route.host, port }, ready);
-      const localAddress = this.#sources.choose(sender, arrival, route.host);
-      if (localAddress === undefined)
-        return socket.destroy(new Error('this machine has no address beyond loopback'));
-      const host = isIP(localAddress) === 6 ? '::1' : '127.0.0.1';
-      return socket.connect({ host, port, localAddress }, ready);
-    };
-    const from = isLocal ? 'local' : `${sender.isPrivate} ${arrival}`;
-    const name = `${key} ${port} ${from}`;
-    return { name, ownName: `${name} ${sender.id}`, isApplication: true, dial };
+    const dial = (ready: () => void): Socket => this.#dial(route, sender, arrival, ready);
+    const from = isLoopback(sender.address) ? 'local' : `${sender.isPrivate} ${arrival}`;
+    const name = `${route.key} ${route.port} ${from}`;
+    const keepAlive = this.#keepAlive.getOrInsertComputed(route, () => new KeepAlive(route.ports));
+    return { name, ownName: `${name} ${sender.id}`, isApplication: true, keepAlive, dial };
+  }
+
+  /** Only a client on loopback reaches the application from loopback. */
+  #dial({ host, port }: HostPort, sender: Sender, arrival: string, ready: () => void): Socket {
+    const socket = new ReadingSocket().setNoDelay(true);
+    if (isLoopback(sender.address)) return socket.connect({ host, port }, ready);
+    const localAddress = this.#sources.choose(sender, arrival, host);
+    if (localAddress === undefined)
+      return socket.destroy(new Error('this machine has no address beyond loopback'));
+    const ofFamily = isIP(localAddress) === 6 ? '::1' : '127.0.0.1';
+    return socket.connect({ host: ofFamily, port, localAddress }, ready);
   }
 
   launcher({ node, host, port, peerHost }: LauncherPort): Destination {

@@ -12,6 +12,7 @@ const STATUS_LINE = /^HTTP\/1\.([01]) ([1-9]\d\d)(?: [\t -~\x80-\xff]*)?\r\n$/;
 const CONTENT_LENGTH = /^content-length:[\t ]*0*(\d{1,15})[\t ]*\r\n$/i;
 const CHUNKED = /^transfer-encoding:[\t ]*chunked[\t ]*\r\n$/i;
 const IDENTITY = /^transfer-encoding:[\t ]*identity[\t ]*\r\n$/i;
+const FRAMING_FIELDS = ['content-length', 'transfer-encoding'];
 
 export interface Request extends Head {
   readonly method: string;
@@ -34,13 +35,15 @@ export function requestOf({ firstLine, fields }: Head): Request {
   const [, method, target, minor] = REQUEST_LINE.exec(firstLine) ?? [];
   if (method === undefined || target === undefined)
     throw new InvalidMessage('its first line is not that of HTTP/1.1 or 1.0');
-  if (method === 'CONNECT') throw new InvalidMessage('CONNECT is not supported', 501);
+  if (method === 'CONNECT' && fieldValue(fields, FORWARDED) === undefined)
+    throw new InvalidMessage('CONNECT is not supported', 501);
   const isHttp10 = minor === '0';
   const framing = framingOf(fields) ?? 0;
   if (isHttp10 && framing === 'chunked') throw unclearLength();
   const options = tokensOf(fields, 'connection');
-  // Some clients offer HTTP/2 with each request. With a body, the offer is ignored.
-  const mayUpgrade = framing === 0 && options.includes('upgrade');
+  // Some clients offer HTTP/2 with each request. The offer is dropped, because the headers of HTTP/2 would pass unchecked.
+  const mayUpgrade =
+    framing === 0 && options.includes('upgrade') && !tokensOf(fields, 'upgrade').includes('h2c');
   return {
     firstLine,
     fields,
@@ -54,11 +57,17 @@ export function requestOf({ firstLine, fields }: Head): Request {
   };
 }
 
-export function answerOf({ firstLine, fields }: Head, { method, isUpgrade }: Request): Answer {
-  const [, minor, code] = STATUS_LINE.exec(firstLine) ?? [];
-  const status = Number(code);
-  if (code === undefined || (status === 101 && !isUpgrade))
-    throw new InvalidMessage('its status is not valid');
+export function statusOf({ firstLine }: Head): number {
+  const code = STATUS_LINE.exec(firstLine)?.[2];
+  if (code === undefined) throw invalidStatus();
+  return Number(code);
+}
+
+export function answerOf(head: Head, { method, isUpgrade }: Request): Answer {
+  const { firstLine } = head;
+  const status = statusOf(head);
+  if (status === 101 && !isUpgrade) throw invalidStatus();
+  const fields = withoutRepeatedFraming(head.fields);
   const hasNoBody = method === 'HEAD' || status < 200 || status === 204 || status === 304;
   const framing = hasNoBody ? 0 : framingOf(fields.filter(({ line }) => !IDENTITY.test(line)));
   return {
@@ -66,12 +75,17 @@ export function answerOf({ firstLine, fields }: Head, { method, isUpgrade }: Req
     fields,
     status,
     framing: status === 101 ? 'until-close' : (framing ?? 'until-close'),
-    closes: closes(minor === '0', tokensOf(fields, 'connection')),
+    closes: closes(firstLine.startsWith('HTTP/1.0'), tokensOf(fields, 'connection')),
   };
 }
 
 export function isReading({ method }: Request): boolean {
   return method === 'GET' || method === 'HEAD';
+}
+
+/** Whether it may be sent again although the application may have seen it. */
+export function isRepeatable(request: Request): boolean {
+  return isReading(request) && request.framing === 0;
 }
 
 /** Whether no server can find a body in it. Those of CGI and WSGI read `Content_Length` as `Content-Length`. */
@@ -97,6 +111,23 @@ function framingOf(fields: readonly Field[]): number | 'chunked' | undefined {
     framing = given;
   }
   return framing;
+}
+
+/** An answer may give the same length or coding several times, in fields or in a list. Clients get it once. */
+function withoutRepeatedFraming(given: readonly Field[]): readonly Field[] {
+  let fields = given;
+  for (const name of FRAMING_FIELDS) {
+    const [value, ...others] = tokensOf(fields, name);
+    if (others.length === 0 || others.some(other => other !== value)) continue;
+    const first = fields.find(field => field.name === name)!;
+    const line = `${first.line.slice(0, name.length)}: ${value}\r\n`;
+    fields = fields.flatMap(one => (one === first ? { name, line } : one.name === name ? [] : one));
+  }
+  return fields;
+}
+
+function invalidStatus(): InvalidMessage {
+  return new InvalidMessage('its status is not valid');
 }
 
 function unclearLength(): InvalidMessage {

@@ -6,8 +6,14 @@ import { setImmediate as settle } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { Dice } from '../../../../test/support/dice.ts';
 import { IS_PROOF } from '../../../../test/support/proof.ts';
-import { answerOf, type Request, requestOf } from './heads.ts';
-import { HEAD_BYTES_MAX, type Head, InvalidMessage, MessageReader } from './message-reader.ts';
+import { answerOf, requestOf } from './heads.ts';
+import {
+  type Framing,
+  HEAD_BYTES_MAX,
+  type Head,
+  InvalidMessage,
+  MessageReader,
+} from './message-reader.ts';
 
 const ROUNDS = IS_PROOF ? 200_000 : 1500;
 const GET = requestOf({ firstLine: 'GET / HTTP/1.1\r\n', fields: [] });
@@ -31,20 +37,25 @@ interface Parsed {
 }
 
 const show = (fields: readonly string[], body: string) => JSON.stringify([fields, body]);
+/** Node's parser keeps a repeated coding, which ours gives once. */
+const REPEATED_CODING = /transfer-encoding:.*chunked.*chunked/is;
+const asAnswer = (head: Head) => answerOf(head, GET);
 
 function ours(
   pieces: readonly string[],
-  interpret: (head: Head) => Pick<Request, 'framing'>,
+  interpret: (head: Head) => Head & { readonly framing: Framing },
 ): Parsed {
   const parsed: Parsed = { messages: [], isRefused: false };
-  const reader = new MessageReader();
+  const reader = new MessageReader(interpret === requestOf ? 'requests' : 'answers');
   let [head, body] = [null as Head | null, ''];
   const read = () => {
     for (;;) {
       if (head === null) {
-        head = reader.head();
-        if (head === null) return;
-        reader.expectBody(interpret(head).framing);
+        const read = reader.head();
+        if (read === null) return;
+        const message = interpret(read);
+        head = message;
+        reader.expectBody(message.framing);
       }
       for (let piece = reader.piece(); piece; piece = reader.piece())
         body += piece.toString('latin1');
@@ -108,8 +119,7 @@ function split(dice: Dice, text: string): string[] {
 }
 
 describe.each(['request', 'answer'] as const)('the framing of a mutated %s', kind => {
-  const interpret = (head: Head) =>
-    (kind === 'request' ? requestOf(head) : answerOf(head, GET)) as Request;
+  const interpret = kind === 'request' ? requestOf : asAnswer;
   const message = (dice: Dice) =>
     `${kind === 'request' ? 'POST /a HTTP/1.1' : 'HTTP/1.1 200 OK'}\r\nHost: a\r\n${dice.pick(BODIES)}`;
 
@@ -128,7 +138,11 @@ describe.each(['request', 'answer'] as const)('the framing of a mutated %s', kin
       expect(ours(split(dice, text), interpret).messages, about).toEqual(own.messages);
       if (kind === 'answer') own.messages.splice(1);
       const shared = Math.min(own.messages.length, other.messages.length);
-      expect(own.messages.slice(0, shared), about).toEqual(other.messages.slice(0, shared));
+      const compared = ({ messages }: Parsed) =>
+        messages
+          .slice(0, shared)
+          .map(one => (kind === 'answer' && REPEATED_CODING.test(text) ? JSON.parse(one)[1] : one));
+      expect(compared(own), about).toEqual(compared(other));
       if (text === valid) expect(own, about).toEqual({ ...other, isRefused: false });
       // Neither may wait for more bytes where the other has seen an end.
       if (own.messages.length < other.messages.length) expect(own.isRefused, about).toBe(true);
@@ -162,6 +176,39 @@ test.each([
     messages: [],
     isRefused: true,
   });
+});
+
+const IN_CHUNKS = 'Transfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n';
+const WITH_LENGTH = 'Content-Length: 2\r\n\r\nok';
+
+test.each([
+  [`Transfer-Encoding: Chunked\r\n${IN_CHUNKS}`, IN_CHUNKS],
+  [`Content-Length: 2\r\n${WITH_LENGTH}`, WITH_LENGTH],
+  ['Content-Length: 2, 2\r\n\r\nok', WITH_LENGTH],
+  ['Content-Length : 2\r\n\r\nok', WITH_LENGTH],
+  [`A: b;\r\n\t c\r\n d\r\n${WITH_LENGTH}`, `A: b; c d\r\n${WITH_LENGTH}`],
+  [`A: b\r\n Content-Length: 1\r\n${WITH_LENGTH}`, `A: b Content-Length: 1\r\n${WITH_LENGTH}`],
+  ['Content-Length: 2\n\nok', WITH_LENGTH],
+  [IN_CHUNKS.replaceAll('\r', ''), IN_CHUNKS],
+  [IN_CHUNKS.replace('2', '2 ;a=b'), IN_CHUNKS],
+  [IN_CHUNKS.replace('2', '2  '), IN_CHUNKS],
+])('an answer with %j has one meaning, and a request with it is refused', (loose, strict) => {
+  const answer = (rest: string) => ours([...`HTTP/1.1 200 OK\r\n${rest}`], asAnswer);
+  expect(answer(loose)).toEqual({ messages: [answer(strict).messages[0]!], isRefused: false });
+  expect(ours([`POST / HTTP/1.1\r\n${loose}`], requestOf).isRefused).toBe(true);
+});
+
+test.each([
+  `Content-Length: 3\r\n${WITH_LENGTH}`,
+  `Content-Length: 2\r\n${IN_CHUNKS}`,
+  `Transfer-Encoding: gzip\r\n${IN_CHUNKS}`,
+  ` A: b\r\n${WITH_LENGTH}`,
+  `A: b\rC: d\r\n${WITH_LENGTH}`,
+  'Content-Length: 1\r\n 0\r\n\r\nok',
+  IN_CHUNKS.replace('2', '3'),
+  IN_CHUNKS.replace('2', '1 1'),
+])('an answer with %j is refused', rest => {
+  expect(ours([`HTTP/1.1 200 OK\r\n${rest}`], asAnswer)).toEqual({ messages: [], isRefused: true });
 });
 
 test('HTTP/1.0 has no chunks', () => {

@@ -6,6 +6,9 @@ const CHUNK_LINE_BYTES_MAX = 16 * 1024;
 const LINE_FEED = 10;
 const FIELD = /^[!#-'*+.^-`|~\w-]+:[\t -~\x80-\xff]*\r\n$/;
 const CHUNK_SIZE = /^0*([\da-f]{1,13})(?:;[\t -~\x80-\xff]*)?\r\n$/i;
+const SPACE_AFTER_SIZE = /^([\da-f]+)[\t ]+(?=[;\r])/i;
+const SPACE_AFTER_NAME = /^([^\t :]+)[\t ]+:/;
+const FOLD = /^[\t ]+/;
 const CONTROL = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
 /** A message that is not valid, or whose end could be read in two ways. Nothing more is read from its connection. */
@@ -21,7 +24,7 @@ export class InvalidMessage extends Error {
 export interface Field {
   /** In lower case. */
   readonly name: string;
-  /** As it was sent, with its line ending. */
+  /** As it was sent or corrected, with its line ending. */
   readonly line: string;
 }
 
@@ -50,6 +53,17 @@ export class MessageReader {
   #trailers: readonly Field[] = [];
   /** The size so far of the head or the trailers. */
   #sectionBytes = 0;
+  readonly #isLenient: boolean;
+  /** Whether the last line has ended without CR. */
+  #wasBare = false;
+
+  /**
+   * @param kind Answers may have faults with one meaning, which are corrected. Requests may not, because a proxy in front of the
+   * launcher may have read them in another way.
+   */
+  constructor(kind: 'requests' | 'answers') {
+    this.#isLenient = kind === 'answers';
+  }
 
   /** Those of the last body, if it had chunks. */
   get trailers(): readonly Field[] {
@@ -101,16 +115,22 @@ export class MessageReader {
       if (expected === 'head') return null;
       if (expected === 'bytes' || expected === 'chunk') return this.#bytes();
       if (expected === 'trailers') return this.#endChunks();
+      const wasBare = this.#wasBare;
       const line = this.#line(CHUNK_LINE_BYTES_MAX, 400);
       if (line === null) return null;
       if (expected === 'chunk-size') this.#beginChunk(line);
-      else if (line === '\r\n') this.#expected = 'chunk-size';
-      else throw new InvalidMessage('a chunk is longer than its size says');
+      else if (line !== '\r\n') throw new InvalidMessage('a chunk is longer than its size says');
+      // The chunk would have taken the CR of its own line ending.
+      else if (this.#wasBare && !wasBare)
+        throw new InvalidMessage('a chunk is shorter than its size says');
+      else this.#expected = 'chunk-size';
     }
   }
 
   #beginChunk(line: string): void {
-    const size = CHUNK_SIZE.exec(line)?.[1];
+    const size = CHUNK_SIZE.exec(
+      this.#isLenient ? line.replace(SPACE_AFTER_SIZE, '$1') : line,
+    )?.[1];
     if (size === undefined) throw new InvalidMessage('the size of a chunk is not valid');
     this.#bytesLeft = Number.parseInt(size, 16);
     this.#expected = this.#bytesLeft === 0 ? 'trailers' : 'chunk';
@@ -138,13 +158,25 @@ export class MessageReader {
   #section(): Field[] | null {
     for (let line = this.#sectionLine(); line !== '\r\n'; line = this.#sectionLine()) {
       if (line === null) return null;
-      if (!FIELD.test(line)) throw new InvalidMessage('a header is not valid');
+      if (!FIELD.test(line)) line = this.#corrected(line);
       this.#fields.push({ name: line.slice(0, line.indexOf(':')).toLowerCase(), line });
     }
     const fields = this.#fields;
     this.#fields = [];
     this.#sectionBytes = 0;
     return fields;
+  }
+
+  /** RFC 9112, 5.1 and 5.2: removes spaces before the colon, and joins a folded line to its field. */
+  #corrected(line: string): string {
+    if (this.#isLenient) {
+      const folded = FOLD.test(line) ? this.#fields.pop() : undefined;
+      if (folded !== undefined && FIELD.test(`a:${line}`))
+        return folded.line.slice(0, -2) + line.replace(FOLD, ' ');
+      const joined = line.replace(SPACE_AFTER_NAME, '$1:');
+      if (FIELD.test(joined)) return joined;
+    }
+    throw new InvalidMessage('a header is not valid');
   }
 
   #sectionLine(): string | null {
@@ -161,13 +193,18 @@ export class MessageReader {
       const line = this.#partialLine + text;
       if (line.length > bytesMax) throw new InvalidMessage('a header is too long', statusIfLonger);
       this.#partialLine = end === 0 ? line : '';
-      if (end === 0) {
-        // Another protocol may never send a line feed.
-        if (CONTROL.test(text)) throw new InvalidMessage('a line has a control character');
-      } else if (line.endsWith('\r\n')) return line;
-      else throw new InvalidMessage('a line does not end with CR LF');
+      if (end !== 0) return this.#withEnding(line);
+      // Another protocol may never send a line feed.
+      if (CONTROL.test(text)) throw new InvalidMessage('a line has a control character');
     }
     return null;
+  }
+
+  #withEnding(line: string): string {
+    this.#wasBare = !line.endsWith('\r\n');
+    if (!this.#wasBare) return line;
+    if (!this.#isLenient) throw new InvalidMessage('a line does not end with CR LF');
+    return `${line.slice(0, -1)}\r\n`;
   }
 
   #skip(count: number): void {

@@ -1,4 +1,4 @@
-// Passes the body of a request on, and after an upgrade all that the client sends.
+// Passes the body of a request on, and after an upgrade or at a port of --tcp all that the client sends.
 
 import type { Socket } from 'node:net';
 import type { Client } from './clients.ts';
@@ -21,7 +21,11 @@ export class RequestBody {
   #target: Socket | null = null;
 
   /** @param isTrusted Whether the forwarded headers among its trailers are passed on. */
-  constructor(client: Client, { framing, expectsContinue }: Request, isTrusted: boolean) {
+  constructor(
+    client: Client,
+    { framing, expectsContinue }: Pick<Request, 'framing' | 'expectsContinue'>,
+    isTrusted: boolean,
+  ) {
     this.#client = client;
     this.#isChunked = framing === 'chunked';
     this.#isTrusted = isTrusted;
@@ -46,7 +50,7 @@ export class RequestBody {
     if (this.#owesContinue) this.#client.socket.write(CONTINUE);
     this.#owesContinue = false;
     this.#target = target;
-    const first = [head, ...this.#kept!];
+    const first = [head, ...(this.#kept ?? [])];
     if (this.isLarge) this.#kept = null;
     this.#send(first);
   }

@@ -2,14 +2,15 @@ import type { networkInterfaces } from 'node:os';
 import { expect, test } from 'vitest';
 import { lastChunk, requestHead } from './headers.ts';
 import { requestOf } from './heads.ts';
+import { AddressRanges, type Proxies } from './proxies.ts';
 import { forwardedSender, SourceAddresses, senderAt, senderLine } from './sender.ts';
 
 const fieldsOf = (lines: readonly string[]) =>
   lines.map(line => ({ name: line.split(':')[0]!.toLowerCase(), line: `${line.trim()}\r\n` }));
 const requestWith = (...lines: string[]) =>
   requestOf({ firstLine: 'GET / HTTP/1.1\r\n', fields: fieldsOf(lines) });
-const passed = (address: string, lines: readonly string[]) =>
-  requestHead(requestWith(...lines), senderAt(address), '')
+const passed = (address: string, lines: readonly string[], proxies: Proxies = 'none') =>
+  requestHead(requestWith(...lines), senderAt(address, proxies), '')
     .split('\r\n')
     .slice(1, -3);
 
@@ -20,20 +21,23 @@ const CLAIMS = [
 ];
 const KEPT = ['X-Forwarded-Proto: https', 'X-Forwarded-Ssl: on', 'CF-Connecting-IP: 192.0.2.7'];
 
-test.each([
-  '127.0.0.1',
-  '::1',
-  '::ffff:10.1.2.3',
-  '172.31.0.1',
-  '100.64.0.1',
-  'fd00::1',
-  'fe80::1%eth0',
-])('the forwarded headers of the private sender %s are passed on as they are', address =>
-  expect(passed(address, [...CLAIMS, ...KEPT])).toEqual([...CLAIMS, ...KEPT]),
+const LISTED = new AddressRanges(['10.0.0.5', '35.191.0.0/16', 'fe80::/10']);
+
+test.each(['127.0.0.1', '::1', '::ffff:10.0.0.5', '35.191.2.3', 'fe80::1%eth0'])(
+  'rule 43: the forwarded headers of %s, which is listed or local, are passed on as they are',
+  address => expect(passed(address, [...CLAIMS, ...KEPT], LISTED)).toEqual([...CLAIMS, ...KEPT]),
 );
 
-test.each(['203.0.113.9', '172.32.0.1', '2001:db8::1', 'unknown'])(
-  'those of the public sender %s are replaced, except for the scheme',
+test.each(['10.0.0.9', '35.192.0.1', 'fd00::1', 'unknown'])('rule 43: %s is not listed', address =>
+  expect(senderAt(address, LISTED).kind).toBe('stranger'),
+);
+
+test('rule 43: without proxies, loopback keeps its headers', () => {
+  expect(passed('::ffff:127.0.0.1', CLAIMS)).toEqual(CLAIMS);
+});
+
+test.each(['203.0.113.9', '10.0.0.5', '2001:db8::1', 'unknown'])(
+  'rule 43: without proxies, those of %s are replaced, except for the scheme',
   address => {
     const once = passed(address, [...CLAIMS, ...KEPT]);
     expect(once).toEqual([...KEPT, `X-Forwarded-For: ${address}`]);
@@ -47,12 +51,12 @@ test('trailers can claim no more than headers', () => {
 });
 
 test('the active launcher learns the sender from a standby, and not from its client', () => {
-  const sender = senderAt('::ffff:203.0.113.9');
-  const forged = senderLine(senderAt('127.0.0.1'));
+  const sender = senderAt('::ffff:203.0.113.9', 'none');
+  const forged = senderLine(senderAt('127.0.0.1', 'none'));
   const head = requestHead(requestWith(forged), sender, senderLine(sender));
-  expect(forwardedSender(requestWith(...head.split('\r\n').slice(1, -2)))).toEqual(sender);
+  expect(forwardedSender(requestWith(...head.split('\r\n').slice(1, -2)), 'none')).toEqual(sender);
   const unnamed = requestWith('X-Forwarded-For: 127.0.0.1');
-  expect(forwardedSender(unnamed)).toMatchObject({ address: 'unknown', isPrivate: false });
+  expect(forwardedSender(unnamed, 'none')).toMatchObject({ address: 'unknown', kind: 'client' });
 });
 
 test.each([
@@ -68,5 +72,5 @@ test.each([
   const sources = new SourceAddresses((() => ({
     all: addresses,
   })) as never as typeof networkInterfaces);
-  expect(sources.choose(senderAt(sender), arrival, '127.0.0.1')).toBe(expected);
+  expect(sources.choose(senderAt(sender, 'none'), arrival, '127.0.0.1')).toBe(expected);
 });

@@ -1,35 +1,37 @@
 // The client's connection on which a request has reached its first launcher, and the address from which the application gets it.
 
 import { randomBytes } from 'node:crypto';
-import { BlockList, isIP } from 'node:net';
+import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { isLoopback } from '../../../core/transport/address.ts';
 import { fieldValue, type Request } from './heads.ts';
+import { AddressRanges, kindOfSender, type Proxies, type SenderKind } from './proxies.ts';
 
 export interface Sender {
   readonly address: string;
   /** Identifies the connection in the cluster. */
   readonly id: string;
-  /** Whether it may be a proxy of the operator's, whose forwarded headers count. */
+  readonly kind: SenderKind;
+  /** It only chooses the address from which the application is called. */
   readonly isPrivate: boolean;
 }
 
-const PRIVATE = new BlockList();
-for (const subnet of [
+const PRIVATE = new AddressRanges([
   ...['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12'],
   ...['192.168.0.0/16', '::1/128', 'fc00::/7', 'fe80::/10'],
-]) {
-  const [address, bits] = subnet.split('/') as [string, string];
-  PRIVATE.addSubnet(address, Number(bits), familyOf(address));
-}
+]);
 
 const PROCESS = randomBytes(6).toString('hex');
 const INTERFACES_MS = 10_000;
 let connections = 0;
 
-export function senderAt(address: string, id = `${PROCESS}-${++connections}`): Sender {
+export function senderAt(
+  address: string,
+  proxies: Proxies,
+  id = `${PROCESS}-${++connections}`,
+): Sender {
   const plain = plainAddress(address);
-  return { address: plain, id, isPrivate: isPrivate(plain) };
+  return { address: plain, id, kind: kindOfSender(plain, proxies), isPrivate: PRIVATE.has(plain) };
 }
 
 /** It is a parameter of `Keep-Alive` because each launcher removes that field, so no client can forge it. */
@@ -38,10 +40,10 @@ export function senderLine({ address, id }: Sender): string {
 }
 
 /** For a request that another launcher has forwarded. */
-export function forwardedSender({ fields }: Request): Sender {
+export function forwardedSender({ fields }: Request, proxies: Proxies): Sender {
   const [, address, id] =
     /^sender="(\S+) (\S+)"$/.exec(fieldValue(fields, 'keep-alive') ?? '') ?? [];
-  return senderAt(address ?? 'unknown', id);
+  return senderAt(address ?? 'unknown', proxies, id);
 }
 
 export class SourceAddresses {
@@ -61,7 +63,7 @@ export class SourceAddresses {
   choose(sender: Sender, arrival: string, applicationHost: string): string | undefined {
     const family = isIP(applicationHost);
     const rankOf = (address: string): number =>
-      2 * Number(isIP(address) !== family) + Number(isPrivate(address) !== sender.isPrivate);
+      2 * Number(isIP(address) !== family) + Number(PRIVATE.has(address) !== sender.isPrivate);
     // A link-local address of IPv6 can't be bound without its interface.
     const usable = [plainAddress(arrival), ...this.#addresses].filter(
       address => isIP(address) !== 0 && !isLoopback(address) && !/^fe[89ab]/i.test(address),
@@ -82,14 +84,7 @@ export class SourceAddresses {
   }
 }
 
-function plainAddress(address: string): string {
+/** Without the prefix of IPv4 within IPv6, and without a zone. */
+export function plainAddress(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)|%.*$/, '');
-}
-
-function isPrivate(address: string): boolean {
-  return isIP(address) !== 0 && PRIVATE.check(address, familyOf(address));
-}
-
-function familyOf(address: string): 'ipv4' | 'ipv6' {
-  return address.includes(':') ? 'ipv6' : 'ipv4';
 }

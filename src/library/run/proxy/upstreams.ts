@@ -1,6 +1,8 @@
 // The proxy's connections to the application and to the active launcher, and the pool of those that are idle.
 
 import { Socket } from 'node:net';
+import { isPlainGet, isRepeatable, type Request } from './heads.ts';
+import type { KeepAlive } from './keep-alive.ts';
 import { MessageReader } from './message-reader.ts';
 
 /** An application that has been blocked closes its idle connections, also those on which a request has just arrived. */
@@ -15,6 +17,8 @@ export interface Destination {
   /** The name of those that belong to this client's connection. */
   readonly ownName: string;
   readonly isApplication: boolean;
+  /** Absent for a launcher, which says when it closes a connection. */
+  readonly keepAlive?: KeepAlive | undefined;
   dial(ready: () => void): Socket;
 }
 
@@ -45,13 +49,17 @@ export class ReadingSocket extends Socket {
 export class Upstream {
   readonly socket: Socket;
   readonly destination: Destination;
-  readonly reader = new MessageReader();
+  readonly reader = new MessageReader('answers');
   /** Null while it is idle. */
   listener: UpstreamListener | null = null;
   isConnected = false;
   /** The key under which it waits in the pool. */
   key: string;
   usableUntil = 0;
+  /** It has been released after an answer, and has got no byte since. */
+  isUnconfirmed = false;
+  /** The server has closed it while it was unconfirmed, and not in answer to the end of the proxy's side. */
+  wasClosedSilently = false;
 
   constructor(destination: Destination) {
     this.destination = destination;
@@ -62,6 +70,8 @@ export class Upstream {
     });
     this.socket.on('data', (bytes: Buffer) => {
       if (this.listener === null) return void this.socket.destroy();
+      if (this.isUnconfirmed) destination.keepAlive?.answeredAgain();
+      this.isUnconfirmed = false;
       this.reader.push(bytes);
       this.listener.upstreamSent();
     });
@@ -70,6 +80,8 @@ export class Upstream {
   }
 
   #ended(error: Error | null): void {
+    this.wasClosedSilently = this.isUnconfirmed && !this.socket.writableEnded;
+    if (this.wasClosedSilently) this.destination.keepAlive?.closedSilently();
     this.socket.destroy();
     this.listener?.upstreamEnded(error);
   }
@@ -88,13 +100,23 @@ export class Upstreams {
   }
 
   /**
-   * @param isOwned Leaves the connection to its client from now on. An application that leaves a body unread, sends one
+   * After anything but a plain GET, the connection belongs to its client. An application that leaves a body unread, sends one
    * in answer to HEAD, or fails after its answer would otherwise harm another client's request.
    */
-  take(destination: Destination, isOwned: boolean): Upstream {
-    const { name, ownName } = destination;
-    const upstream = this.#reuse(ownName) ?? this.#reuse(name) ?? this.#open(destination);
-    if (isOwned) upstream.key = ownName;
+  take(destination: Destination, request: Request): Upstream {
+    const { name, ownName, keepAlive } = destination;
+    const mayReuse = keepAlive?.allowsReuse(isRepeatable(request)) ?? true;
+    const idle = mayReuse ? (this.#reuse(ownName) ?? this.#reuse(name)) : undefined;
+    const upstream = idle ?? this.open(destination);
+    if (!isPlainGet(request)) upstream.key = ownName;
+    return upstream;
+  }
+
+  open(destination: Destination): Upstream {
+    if (this.#count >= this.#max) this.closeIdle(Number.POSITIVE_INFINITY);
+    const upstream = new Upstream(destination);
+    this.#count += 1;
+    upstream.socket.on('close', () => this.#count--);
     return upstream;
   }
 
@@ -104,6 +126,7 @@ export class Upstreams {
     if (!isReusable || reader.unreadBytes > 0 || !socket.writable) return void socket.destroy();
     const idleMs = destination.isApplication ? APPLICATION_IDLE_MS : LAUNCHER_IDLE_MS;
     upstream.usableUntil = performance.now() + idleMs;
+    upstream.isUnconfirmed = true;
     if (socket.isPaused()) socket.resume();
     const list = this.#idle.get(key);
     if (list === undefined) this.#idle.set(key, [upstream]);
@@ -125,14 +148,6 @@ export class Upstreams {
       this.#close(one);
     }
     return undefined;
-  }
-
-  #open(destination: Destination): Upstream {
-    if (this.#count >= this.#max) this.closeIdle(Number.POSITIVE_INFINITY);
-    const upstream = new Upstream(destination);
-    this.#count += 1;
-    upstream.socket.on('close', () => this.#count--);
-    return upstream;
   }
 
   /** Some servers log each reset, so it is the exception. */

@@ -1,20 +1,20 @@
-// The same raw requests go to servers in Node, Python and Go: alone, through the active node, and through a standby. The
-// servers answer with what they have received, so one comparison covers both directions.
+// The same raw requests go to servers in Node, Python and Go, to uWSGI and to nginx: alone, through the active node, and
+// through a standby. The servers answer with what they have received, so one comparison covers both directions.
 
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { join } from 'node:path';
+import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
 import { sampledInCi } from '../../../support/proof.ts';
 import { hasProgram } from '../../../support/requirements.ts';
-import { proxiesBefore, raw } from '../proxies.ts';
+import { HOST, proxiesBefore, raw, send } from '../proxies.ts';
+import { SERVERS } from './servers.ts';
 
 /** The intended differences, for every request. docs/reference/run.md lists them for users. */
 const NOT_COMPARED = {
   inRequests: [
     ...['connection', 'keep-alive', 'te'], // They concern one connection.
+    ...['upgrade', 'http2-settings'], // An offer of HTTP/2 is dropped.
     'expect', // The launcher sends 100 Continue itself.
     'version', // The application always gets HTTP/1.1.
     'x-forwarded-for: 127.0.0.1', // It is added if the request has none.
@@ -146,43 +146,68 @@ async function answersAt(port: number, { text, ends }: Case) {
   return answersIn(client.received, text.startsWith('HEAD'));
 }
 
-const SERVERS = {
-  node: async () => [process.execPath, join(import.meta.dirname, 'server.mjs')],
-  python3: async () => ['python3', join(import.meta.dirname, 'server.py')],
-  async go(folder: string) {
-    const program = join(folder, 'server');
-    await promisify(execFile)('go', [
-      'build',
-      '-o',
-      program,
-      join(import.meta.dirname, 'server.go'),
-    ]);
-    return [program];
-  },
-};
-
 // Go first compiles its standard library.
-for (const [program, commandIn] of sampledInCi(Object.entries(SERVERS), ([name]) => name !== 'go'))
-  describe.runIf(hasProgram(program))(`a server in ${program}`, () => {
+for (const [program, start] of sampledInCi(Object.entries(SERVERS), ([name]) => name !== 'go'))
+  describe.runIf(hasProgram(program))(`the server of ${program}`, () => {
     const cleanUp = new DisposableStack();
     let port: number;
     afterAll(() => cleanUp.dispose());
     beforeAll(async () => {
-      const [command, ...args] = await commandIn(
-        cleanUp.adopt(temporaryDirectory(), removeDirectory),
-      );
-      const child = cleanUp.use(spawn(command!, args, { stdio: ['ignore', 'pipe', 'ignore'] }));
-      port = Number(String(await once(child.stdout, 'data')));
+      port = await start(cleanUp.adopt(temporaryDirectory(), removeDirectory), cleanUp);
     }, 300_000);
 
     test.each(Object.entries(CASES))('%s', async (_, given) => {
       const { active, standby } = await proxiesBefore(port);
-      const alone = await answersAt(port, given);
+      const alone = given.status === undefined ? await answersAt(port, given) : [];
       if (given.status === undefined && !given.ends) expect(alone).not.toEqual([]);
       for (const entry of [active, standby]) {
         const answers = await answersAt(entry.port, given);
+        // Alone, uWSGI answers only the first request of a connection.
+        if (program.startsWith('uwsgi'))
+          for (const { status } of answers.splice(1)) expect(status).toBe('200 OK');
         if (given.status === undefined) expect(answers).toEqual(alone);
         else expect(answers.map(({ status }) => status.slice(0, 3))).toEqual([`${given.status}`]);
       }
     });
+
+    test.runIf(hasProgram('curl'))('a client that offers HTTP/2', async () => {
+      const { active, standby } = await proxiesBefore(port);
+      const offering = async (at: number) => {
+        const args = [
+          '--http2',
+          '--silent',
+          '--noproxy',
+          '*',
+          '--include',
+          '--raw',
+          '--header',
+          'Host: shop',
+        ];
+        const { stdout } = await promisify(execFile)('curl', [...args, `http://${HOST}:${at}/`]);
+        return answersIn(stdout, false);
+      };
+      const alone = await offering(port);
+      expect(alone).toMatchObject([{ status: '200 OK' }]);
+      expect([await offering(active.port), await offering(standby.port)]).toEqual([alone, alone]);
+    });
+
+    test('reads and writes of several clients in a row', async () => {
+      const { active, standby } = await proxiesBefore(port);
+      const clients = ['GET', 'GET', 'POST', 'POST'].map(async (method, client) => {
+        const statuses = new Set<number | undefined>();
+        for (let i = 0; i < 15; i++)
+          statuses.add((await send((client % 2 ? active : standby).port, { method })).status);
+        return [...statuses];
+      });
+      expect(await Promise.all(clients)).toEqual([[200], [200], [200], [200]]);
+    });
+
+    if (program === 'nginx')
+      test("a redirect to a folder's slash names the port that the client has used", async () => {
+        const { active, standby } = await proxiesBefore(port);
+        for (const at of [port, active.port, standby.port])
+          expect((await send(at, { path: '/docs' })).headers.location).toBe(
+            `http://${HOST}:${at}/docs/`,
+          );
+      });
   });

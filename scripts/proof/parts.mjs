@@ -40,12 +40,12 @@ const isForProof = path =>
   textOf(path).includes('support/proof.ts');
 
 /** It is a step of its own. */
-const STORES = 'test/library/run/stores/stores.proof.test.ts';
+const STORES = ['stores', 'tcp'].map(name => `test/library/run/stores/${name}.proof.test.ts`);
 
 /** The commands for the proof's tests in these folders of `src` and `test`. */
 function testsOf(...folders) {
   const files = TESTS.filter(
-    path => folders.includes(path.split('/')[1]) && isForProof(path) && path !== STORES,
+    path => folders.includes(path.split('/')[1]) && isForProof(path) && !STORES.includes(path),
   );
   const alone = files.filter(mustRunAlone);
   const others = files.filter(path => !alone.includes(path));
@@ -159,7 +159,7 @@ export function proofParts(isNight) {
       'library-tests': step(120, ...testsOf('core', 'shared', 'library')),
       instances: step(30, platform('instances', 'deployment', 'cluster', 'pm2')),
       applications: step(120, platform('applications')),
-      stores: step(45, vitest(STORES)),
+      stores: step(45, oneByOne(...STORES)),
     },
     server: {
       'server-tests': step(120, ...testsOf('etcd', 'cli')),

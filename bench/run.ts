@@ -1,9 +1,10 @@
 // `kontiki run`: whole HTTP requests to one small application, beside the same application on PostgreSQL with two standbys
 // and quorum commit. Both systems keep running, and take short turns. `--large` measures databases of these sizes instead,
 // and `--folder` a folder of that many megabytes. `--peer` compares with another build, also with open, static and large files.
+// `--tcp` measures Redis behind a port of `--tcp`.
 //
 //   npm run bench -- run [--rounds 5] [--seconds 2] [--large 20,2000] [--folder 1000 [--files 10000]]
-//                        [--peer OTHER/dist/cli/main.js]
+//                        [--peer OTHER/dist/cli/main.js] [--tcp]
 
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -16,6 +17,7 @@ import { Testbed } from './peers/testbed.ts';
 import { compareBuilds } from './run/builds.ts';
 import { measureFolder } from './run/folder.ts';
 import { measureLarge } from './run/large.ts';
+import { compareRedis } from './run/redis.ts';
 import { APP, agent, LOADS, rateOf, request, withDir } from './run/requests.ts';
 import { type Figures, pairedRounds, positive, tableOf } from './versus/table.ts';
 
@@ -29,6 +31,7 @@ const { values } = parseArgs({
     folder: { type: 'string' },
     files: { type: 'string' },
     peer: { type: 'string' },
+    tcp: { type: 'boolean' },
   },
 });
 const turnMs = 1000 * positive('seconds', values.seconds);
@@ -83,7 +86,8 @@ async function compare(): Promise<void> {
 }
 
 requireLinux();
-if (values.peer !== undefined) {
+if (values.tcp) await compareRedis(positive('rounds', values.rounds), turnMs);
+else if (values.peer !== undefined) {
   await compareBuilds(resolve(values.peer), positive('rounds', values.rounds), turnMs);
 } else if (values.folder !== undefined) {
   const megabytes = positive('folder', values.folder);

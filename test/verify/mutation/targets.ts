@@ -98,8 +98,9 @@ export const TARGETS: Readonly<Record<string, Target>> = {
           /^src\/library\/run\/(wal\/wal-(reader|index)|proxy\/message-reader)\.ts/,
         ],
         tests: [
-          /^src\/library\/run\/(decisions|launcher|wal|proxy)\//,
-          /^test\/library\/run\/(rules|ends|status|seeds|gate-exits|page-writer)\./,
+          /^src\/library\/run\/(decisions|launcher|state|wal|proxy)\//,
+          /^src\/library\/run\/folder\/(earlier-node|outside-links)\./,
+          /^test\/library\/run\/(rules|ends|reports|status|seeds|gate-exits|page-writer)\./,
         ],
       },
     },

@@ -4,6 +4,7 @@ import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Actions, ApiErrorCode, ApiFailure, Reads } from '../../src/shared/console/api.ts';
 import { recall, remember } from '../page/memory.ts';
+import { renewedToken, setLinkKey } from './link-key.ts';
 
 const READ_TIMEOUT_MS = 5000;
 /** Longer than the members' own timeouts, whose errors say more. */
@@ -36,9 +37,10 @@ export function setToken(value: string): void {
 
 /** Takes the token from the link of `kontiki console`, and removes it from the address bar. */
 function signInByLink(): void {
-  const given = /^#token=([\w.]+)$/.exec(location.hash)?.[1];
+  const [, given, key = ''] = /^#token=([\w.]+)(?:&key=([\w.]+))?$/.exec(location.hash) ?? [];
   if (given === undefined) return;
-  history.replaceState(null, '', location.pathname);
+  history.replaceState(null, '', location.pathname + location.search);
+  setLinkKey(key);
   setToken(given);
 }
 signInByLink();
@@ -73,10 +75,24 @@ export async function act<Name extends keyof Actions>(
   }
 }
 
-async function call<Answer>(path: string, init: RequestInit, timeoutMs: number): Promise<Answer> {
+function send(path: string, init: RequestInit, timeoutMs: number): Promise<Response> {
   const headers = { ...init.headers, ...(token !== '' && { Authorization: `Bearer ${token}` }) };
   const options = { ...init, headers, signal: AbortSignal.timeout(timeoutMs) };
-  const response = await fetch(`${consoleUrl}/_api/${path}`, options).catch(() => null);
+  return fetch(`${consoleUrl}/_api/${path}`, options);
+}
+
+/** An admin port refuses a call before it acts, so the call may be repeated with a new token. */
+async function sendSignedIn(...request: Parameters<typeof send>): Promise<Response> {
+  const response = await send(...request);
+  const renewed = await renewedToken(consoleUrl, response);
+  if (renewed === null) return response;
+  token = renewed;
+  remember('token', token, 'sessionStorage');
+  return send(...request);
+}
+
+async function call<Answer>(path: string, init: RequestInit, timeoutMs: number): Promise<Answer> {
+  const response = await sendSignedIn(path, init, timeoutMs).catch(() => null);
   if (response === null) throw new CallError('NO_ANSWER', '');
   // Anything but a syntax error means that the connection broke or timed out during the body.
   const body: unknown = await response.json().catch(error => {

@@ -14,6 +14,7 @@ import { clockTime, language, relative, switchLanguage, words } from './language
 import { Leases, Locks } from './locks.tsx';
 import { Confirmation, errorText, Outcome } from './parts.tsx';
 import { href, route } from './route.ts';
+import { Steady } from './steady.tsx';
 import { droppingEdits } from './unsaved.ts';
 import type { Words } from './words/en.ts';
 
@@ -36,6 +37,7 @@ export function App(): JSX.Element {
   const tab = tabs.find(one => one === route.value.tab) ?? tabs[0];
   const needsSignIn = session?.needsSignIn === true;
   const isRefused = cluster.error?.code === 'SIGN_IN_REQUIRED';
+  const isOld = cluster.error !== null;
   const showsSignIn = needsSignIn && (isRefused || tab !== 'cluster');
   // After a token has expired, the page is only hidden, so that the same user gets an unsaved edit back.
   const user = useRef<string | null>(null);
@@ -58,15 +60,18 @@ export function App(): JSX.Element {
       </header>
       <main>
         {!isRefused && (
-          <Summary cluster={cluster} isLarge={tab === 'cluster' || tab === 'application'} />
+          <Steady holds={tab === 'application' && (cluster.data?.problems.length ?? 0) > 0}>
+            <Summary cluster={cluster} isLarge={tab === 'cluster' || tab === 'application'} />
+          </Steady>
         )}
+        {cluster.error?.code === 'NO_ANSWER' && <OtherConsoles session={session} />}
         {session === null && error !== null && cluster.error === null && (
           <p class="notice">{errorText(error)}</p>
         )}
         {showsSignIn && <SignIn isAlone={isRefused} />}
         {hasPage && (
-          <div key={user.current} class="tab-content" hidden={showsSignIn}>
-            <Page tab={tab!} session={session} report={cluster.data} />
+          <div key={user.current} class={`tab-content ${isOld ? 'old' : ''}`} hidden={showsSignIn}>
+            <Page tab={tab!} session={session} report={cluster.data} isOld={isOld} />
           </div>
         )}
         <Outcome />
@@ -80,11 +85,13 @@ function Page(props: {
   tab: Tab;
   session: Session;
   report: ClusterReport | null;
+  /** The member no longer confirms the report. */
+  isOld: boolean;
 }): JSX.Element | null {
-  const { tab, session, report } = props;
+  const { tab, session, report, isOld } = props;
   switch (tab) {
     case 'application':
-      return report && <ApplicationPage report={report} />;
+      return report && <ApplicationPage report={report} isOld={isOld} />;
     case 'jobs':
       return (
         <>
@@ -95,7 +102,11 @@ function Page(props: {
     case 'cluster':
       return (
         report && (
-          <ClusterPage report={report} kind={session.hasApplication ? 'run' : session.kind} />
+          <ClusterPage
+            report={report}
+            isOld={isOld}
+            kind={session.hasApplication ? 'run' : session.kind}
+          />
         )
       );
     case 'data':
@@ -105,6 +116,20 @@ function Page(props: {
     case 'leases':
       return <Leases />;
   }
+}
+
+function OtherConsoles({ session }: { readonly session: Session | null }): JSX.Element | null {
+  if (!session?.otherConsoles?.length) return null;
+  return (
+    <p class="other-consoles">
+      {words.value.otherConsoles}
+      {session.otherConsoles.map(({ member, url }) => (
+        <a key={url} href={url + href(route.value)}>
+          {visible(member)}
+        </a>
+      ))}
+    </p>
+  );
 }
 
 function Tools({ session }: { readonly session: Session | null }): JSX.Element {

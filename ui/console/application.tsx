@@ -12,10 +12,16 @@ import { visible } from './bytes.ts';
 import { clockTime, count, duration, roughDuration, size, words } from './language.ts';
 import { Command, Table } from './parts.tsx';
 import { Problems, withUrl } from './problem.tsx';
+import { Steady } from './steady.tsx';
 
 interface Props {
   readonly report: ClusterReport;
   readonly status: ApplicationStatus;
+}
+
+interface PresentProps extends Props {
+  /** The node no longer confirms the report, so the page does not say which node is active. */
+  readonly isOld: boolean;
 }
 
 /** The headline of a cluster with an application. */
@@ -30,25 +36,40 @@ export function applicationSentence(report: ClusterReport, status: ApplicationSt
   return w.application.serves(report) + (hasNoSpare ? w.application.noSpare : '');
 }
 
-export function ApplicationPage({ report }: { report: ClusterReport }): JSX.Element | null {
+export function ApplicationPage(props: Omit<PresentProps, 'status'>): JSX.Element | null {
+  const { report } = props;
   const status = report.application;
   if (status === undefined) return null;
   const has = (wanted: ProblemName) => report.problems.some(({ name }) => name === wanted);
   // The start, or the lack of a quorum, says more than that problem.
   const isExplained = status.start !== null || has('NO_QUORUM');
   const isFailing = has('RELEASE_FAILED') || has('APPLICATION_CRASHING');
-  const failures = <Failures report={report} status={status} />;
+  // An application that keeps crashing changes most sections every few seconds.
+  const steady = (content: ComponentChildren) => <Steady holds={isFailing}>{content}</Steady>;
+  const failures = steady(<Failures {...props} status={status} />);
   const problems = report.problems
     .filter(({ name }) => name !== 'APPLICATION_DOWN' || !isExplained)
+    // It comes and goes, so it follows the problems that stay.
+    .toSorted(
+      (a, b) => Number(a.name === 'APPLICATION_DOWN') - Number(b.name === 'APPLICATION_DOWN'),
+    )
     // This page has all that the command would show.
     .map(one => (one.command?.startsWith('kontiki status') ? { ...one, command: null } : one));
+  const start = status.start && (
+    <Start start={status.start} previous={status.release} now={report.now} />
+  );
   return (
     <>
-      {status.start && <Start start={status.start} previous={status.release} now={report.now} />}
-      <Problems problems={problems} kind="run" />
+      {steady(
+        <>
+          {!isFailing && start}
+          <Problems problems={problems} kind="run" />
+          {isFailing && start}
+        </>,
+      )}
       {isFailing && failures}
-      <Overview report={report} status={status} />
-      <Nodes report={report} status={status} />
+      {steady(<Overview {...props} status={status} />)}
+      {steady(<Nodes {...props} status={status} />)}
       {!isFailing && failures}
       <Traffic report={report} status={status} />
     </>
@@ -88,22 +109,44 @@ function ago(at: number, now: number): string {
   return words.value.ago(roughDuration(now - at));
 }
 
-function Overview({ report, status }: Props): JSX.Element {
+/** The time has the form and the precision that an export needs. */
+function Backups({ report, status, isOld }: PresentProps): JSX.Element {
   const w = words.value.application;
-  const { active, release, since, backups } = status;
+  const { backups, active } = status;
   const at = backups?.restorableAt ?? null;
   const fails = report.problems.some(({ name }) => name === 'BACKUP_FAILING');
-  const backupNote = fails
-    ? w.backupFails
-    : backups
-      ? at !== null && active !== null && w.backupFollows
-      : w.setLocation;
+  const fact = (value: string, ...notes: (string | false)[]) => (
+    <Fact
+      label={w.backups}
+      value={value}
+      notes={[...notes, fails && w.backupFails]}
+      isBad={fails}
+    />
+  );
+  if (at !== null) {
+    const follows = !fails && !isOld && active !== null;
+    return fact(new Date(at).toISOString(), ago(at, report.now), follows && w.backupFollows);
+  }
+  if (backups === null) return fact(w.noLocation, w.setLocation);
+  if (fails) return fact(w.noTime);
+  return report.leader === null ? fact(w.unknown, w.waitsForPeers) : fact(w.noBackupYet);
+}
+
+function Overview(props: PresentProps): JSX.Element {
+  const w = words.value.application;
+  const { report, status, isOld } = props;
+  const { active, release } = status;
+  const since = isOld ? null : status.since;
   return (
     <Section id="application" title={w.title}>
       <dl class="facts card">
-        <Fact label={w.active} value={visible(active ?? w.none)} isBad={active === null} />
         <Fact
-          label={active === null ? w.lastRelease : w.release}
+          label={w.active}
+          value={isOld ? w.unknown : visible(active ?? w.none)}
+          isBad={active === null}
+        />
+        <Fact
+          label={active === null || isOld ? w.lastRelease : w.release}
           value={release ? visible(release) : null}
         />
         <Fact
@@ -111,12 +154,7 @@ function Overview({ report, status }: Props): JSX.Element {
           value={since === null ? null : clockTime(since)}
           notes={[since !== null && ago(since, report.now)]}
         />
-        <Fact
-          label={w.backups}
-          value={at !== null ? clockTime(at) : backups ? w.noBackupYet : w.noLocation}
-          notes={[at !== null && ago(at, report.now), backupNote]}
-          isBad={fails}
-        />
+        <Backups {...props} />
       </dl>
     </Section>
   );
@@ -134,7 +172,7 @@ function Start(props: {
     <section class="start problem critical" aria-labelledby="start">
       <h2 id="start">{visible(w.starting(release, node, roughDuration(now - since)))}</h2>
       <p class="strong">{answer?.status ? w.readyAnswers(answer.status) : w.steps[step]}</p>
-      {answer && <p class="detail">{visible(answer.text)}</p>}
+      {answer && <p class="detail">{visible(words.value.detail(answer.text))}</p>}
       {step !== 'preparing' && <Output lines={output} />}
       <p class="soft">
         {w.startLimit(roughDuration(limitMs))}{' '}
@@ -155,7 +193,8 @@ function Output({ lines }: { lines: readonly string[] | null }): JSX.Element {
   );
 }
 
-function Nodes({ report, status }: Props): JSX.Element {
+function Nodes(props: PresentProps): JSX.Element {
+  const { status, isOld } = props;
   const { node, role, application: w } = words.value;
   const nodes = status.nodes.toSorted((a, b) =>
     a.name.localeCompare(b.name, 'en', { numeric: true }),
@@ -170,9 +209,9 @@ function Nodes({ report, status }: Props): JSX.Element {
         <Table
           label={w.nodes}
           columns={[node, role, w.release, w.ready, w.room]}
-          rows={nodes.map(one => nodeCells(one, report, status))}
+          rows={nodes.map(one => nodeCells(one, props))}
         />
-        {status.active !== null && successor !== undefined && (
+        {!isOld && status.active !== null && successor !== undefined && (
           <div class="move">
             <p class="soft small">{w.move}</p>
             <Command
@@ -190,11 +229,8 @@ function argumentFor({ id, name }: ApplicationNode): string {
   return /^\w[\w.:-]*$/.test(name) ? name : id;
 }
 
-function nodeCells(
-  node: ApplicationNode,
-  { self, members, now }: ClusterReport,
-  status: ApplicationStatus,
-) {
+function nodeCells(node: ApplicationNode, { report, status, isOld }: PresentProps) {
+  const { self, members, now } = report;
   const { lastSeen, application: w } = words.value;
   const ageMs = members.find(({ id }) => id === node.id)?.statusAgeMs ?? null;
   const { id, name, role, release, isReady, unready, freeBytes, lacksRoom } = node;
@@ -211,13 +247,15 @@ function nodeCells(
     <>
       <b>{visible(name)}</b> {id === self && <span class="tag">{w.thisNode}</span>}
     </>,
-    cell(
-      w.roles[role],
-      role === 'unreachable' && ageMs !== null && lastSeen(ago(now - ageMs, now)),
-      tone ?? 'busy strong',
-    ),
+    isOld
+      ? w.unknown
+      : cell(
+          w.roles[role],
+          role === 'unreachable' && ageMs !== null && lastSeen(ago(now - ageMs, now)),
+          tone ?? 'busy strong',
+        ),
     release ? cell(visible(release), isOther && w.otherRelease) : null,
-    isReady === null
+    isReady === null || isOld
       ? null
       : cell(isReady ? w.yes : w.no, unready && w.unready[unready], isReady ? '' : 'bad strong'),
     freeBytes === null
@@ -226,7 +264,7 @@ function nodeCells(
   ] as const;
 }
 
-function Failures({ report, status }: Props): JSX.Element {
+function Failures({ report, status, isOld }: PresentProps): JSX.Element {
   const w = words.value.application;
   const { failures, active } = status;
   const total = failures.reduce((sum, one) => sum + one.count, 0);
@@ -237,7 +275,7 @@ function Failures({ report, status }: Props): JSX.Element {
         <article key={release} class="failure card">
           <h3>
             {visible(w.failuresOf(release, count))}{' '}
-            {active !== null && release === status.release && (
+            {!isOld && active !== null && release === status.release && (
               <span class="tag">{w.servesNow}</span>
             )}
           </h3>
@@ -245,7 +283,7 @@ function Failures({ report, status }: Props): JSX.Element {
             {w.lastFailure(`${ago(at, report.now)} (${clockTime(at)})`, visible(node))}{' '}
             {hasServed !== undefined && (hasServed ? w.failedRun : w.failedStart)}
           </p>
-          <p class="detail bad">{visible(reason)}</p>
+          <p class="detail bad">{visible(words.value.detail(reason))}</p>
           <Output lines={output} />
         </article>
       ))}
@@ -285,6 +323,7 @@ function Traffic({ report, status }: Props): JSX.Element {
       {paths.length > 0 && (
         <div class="card">
           <h3>{w.paths}</h3>
+          <p class="soft small">{w.withoutDatabases}</p>
           <Table
             label={w.paths}
             columns={[w.path, w.inBatches, w.bytes]}

@@ -15,9 +15,11 @@ const RANKS = { leader: 0, follower: 0, candidate: 0, learner: 1, guest: 2 };
 export function ClusterPage({
   report,
   kind,
+  isOld,
 }: {
   report: ClusterReport;
   kind: AdviceKind;
+  isOld: boolean;
 }): JSX.Element {
   const w = words.value;
   const members = report.members.toSorted(
@@ -34,7 +36,7 @@ export function ClusterPage({
           <Table
             label={w.members}
             columns={[w.member, w.role, w.lag, w.disk, w.memory, w.version, w.uptime]}
-            rows={members.map(member => memberCells(member, report.self))}
+            rows={members.map(member => memberCells(member, report.self, isOld))}
           />
         </div>
       </section>
@@ -82,7 +84,7 @@ function Statements({
   );
 }
 
-function memberCells(member: MemberRow, self: string) {
+function memberCells(member: MemberRow, self: string, isOld: boolean) {
   const { id, name, address, role, isReachable, statusAgeMs, lag, version, uptimeMs } = member;
   const w = words.value;
   return [
@@ -92,7 +94,9 @@ function memberCells(member: MemberRow, self: string) {
       <p class="soft small">{visible(address)}</p>
     </>,
     isReachable ? (
-      <span class={role === 'leader' ? 'strong' : ''}>{w.roles[role]}</span>
+      <span class={role === 'leader' && !isOld ? 'strong' : ''}>
+        {isOld ? w.formerly(w.roles[role]) : w.roles[role]}
+      </span>
     ) : (
       <>
         <span class="bad strong">{w.unreachable}</span>

@@ -11,7 +11,8 @@ import { clockTime, words } from './language.ts';
 export function errorText({ code, message }: CallError): string {
   if (code === 'NO_ANSWER') return words.value.noAnswer;
   if (code === 'SECRET_REQUIRED') return words.value.needsLink(consoleUrl);
-  return code === 'FOREIGN' ? words.value.foreignAnswer(message) : visible(message);
+  if (code === 'FOREIGN') return words.value.foreignAnswer(message);
+  return visible(words.value.detail(message.replace(/^etcdserver: /, '')));
 }
 
 /** Shows an answer, and says so if it is missing, old or unconfirmed. */

@@ -17,6 +17,24 @@ export function withUrl(command: string): string {
   return command.replace(/ --url URL$|(?<=^[a-z ]+) --url URL(?= -- )/, () => ` --url ${quoted}`);
 }
 
+/** The commands that reach a service through its console. */
+const WITH_URL = /^kontiki (backup now|member|repair|replace|schedules|status)\b(?!.* --url )/;
+
+/** Shows the parts between backticks as code. A detail may quote anything, so in it only commands count. */
+function Prose(props: { text: string; kind: AdviceKind; isDetail?: boolean }): JSX.Element {
+  const parts = props.text.split(props.isDetail ? /`(kontiki [^`]*)`/ : /`([^`]*)`/);
+  const complete = (code: string) =>
+    withUrl(props.kind !== 'server' && WITH_URL.test(code) ? `${code} --url URL` : code);
+  return (
+    <>{parts.map((part, i) => (i % 2 === 0 ? part : <code key={i}>{complete(part)}</code>))}</>
+  );
+}
+
+/** The error of a job is the program's own text. */
+function detailOf({ name, detail, count }: Problem): string {
+  return name === 'JOB_FAILING' && count === undefined ? detail : words.value.detail(detail);
+}
+
 interface CardProps {
   readonly problem: Problem;
   readonly kind: AdviceKind;
@@ -58,15 +76,21 @@ export function ProblemCard(props: CardProps): JSX.Element {
         <code>{name}</code> <b>{count === undefined ? visible(title) : w.jobCount(count)}</b>
       </p>
       <p>
-        {(count !== undefined && w.groups[name]) || meaning}{' '}
+        <Prose text={(count !== undefined && w.groups[name]) || meaning} kind={props.kind} />{' '}
         {props.hasLink && name in w.groups && (
           <a href={href({ tab: 'jobs', filter: name, search: subject || undefined })}>
             {count === undefined ? w.showJob : w.showJobs}
           </a>
         )}
       </p>
-      {detail !== '' && <p class="detail">{visible(detail, true)}</p>}
-      <p class="soft">{advice}</p>
+      {detail !== '' && (
+        <p class="detail">
+          <Prose text={visible(detailOf(props.problem), true)} kind={props.kind} isDetail />
+        </p>
+      )}
+      <p class="soft">
+        <Prose text={advice} kind={props.kind} />
+      </p>
       {command !== null && <Command text={withUrl(command)} />}
     </div>
   );

@@ -40,7 +40,7 @@ export function formatApplication(status: Status, now: number): string {
   const where = active === null ? 'serves on no node' : `active on ${active}${releaseOf(release)}`;
   const restorable = backups?.restorableAt
     ? `restorable up to ${new Date(backups.restorableAt).toISOString()}, ${age(backups.restorableAt)} ago`
-    : 'none was made yet';
+    : 'no time can be restored yet, or none is confirmed';
   const lines = [
     `Application: ${where}${since ? `, for ${age(since)}` : ''}`,
     ...(start
@@ -63,7 +63,11 @@ export function formatApplication(status: Status, now: number): string {
   ]);
   const tables = [
     nodes && formatTable(['NODE', 'ROLE', 'RELEASE', 'FREE', 'READY'], nodes.map(cellsOf)),
-    paths.length > 0 && formatTable(['BATCHES', 'BYTES', 'FILES THAT WERE REPLICATED MOST'], paths),
+    paths.length > 0 &&
+      formatTable(
+        ['BATCHES', 'BYTES', 'FILES THAT WERE REPLICATED MOST, WITHOUT DATABASES'],
+        paths,
+      ),
   ];
   return [lines.map(line => `${printable(line)}\n`).join(''), ...tables].filter(Boolean).join('\n');
 }

@@ -7,15 +7,10 @@ import { TlsFileError } from '../tls/reloadable.ts';
 import { parseSecrets, secretsIn } from '../tls/secrets.ts';
 import type { MemberProof } from './peer-options.ts';
 
+export { CHALLENGE_HEADER, PROOF_HEADER, TOKEN_PATH } from './admin-names.ts';
 export { isProof, proofOf };
 
 export const ADMIN_HOST = '127.0.0.1';
-/** The header of a refusal that has a challenge. */
-export const CHALLENGE_HEADER = 'x-kontiki-challenge';
-/** The challenge, and a proof in hex for each secret, separated by spaces. */
-export const PROOF_HEADER = 'x-kontiki-proof';
-/** Answers a proof with a token for the browser. */
-export const TOKEN_PATH = '_api/token';
 
 /** The keys that a node accepts. Throws INVALID_OPTION if it has none. */
 export function adminKeys(secret: MemberProof['secret']): () => Buffer[] {

@@ -1,8 +1,10 @@
 // The sign-in of an admin port. A command proves a secret with each request, and a browser gets a token from a command.
+// A token ends with the process, so a link also has a key, with which the page gets the next token.
 
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { LINK_HEADER } from '../../core/replica/admin-names.ts';
 import type { MemberProof } from '../../core/replica/peer-options.ts';
 import {
   ADMIN_HOST,
@@ -18,6 +20,7 @@ import { secretIn } from './join/secret-variables.ts';
 
 const LIFE_MS = { challenge: 30_000, token: 12 * 3_600_000 };
 type Ticket = keyof typeof LIFE_MS;
+const PAGE = /^\/(\?|$)/;
 
 /**
  * Passes on only the requests that have signed in, and those for the page, which has no data. Throws INVALID_OPTION without a secret.
@@ -36,6 +39,27 @@ export function withSignIn(
     const statement = adminStatement(port, challenge);
     return keys().some(key => proofs.some(one => isProof(Buffer.from(one, 'hex'), key, statement)));
   };
+  const linkKeyOf = (key: Buffer, expiry: number): string =>
+    proofOf(key, `kontiki link ${port} ${expiry}`).toString('hex');
+  /** The time that is left of the link whose key the request proves; 0 without one. */
+  const linkLifeMs = ({ headers }: IncomingMessage): number => {
+    const [challenge = '', expiry, proof = ''] = String(headers[LINK_HEADER]).split(' ');
+    const leftMs = Number(expiry) - Date.now();
+    const proves = (key: Buffer) =>
+      isProof(Buffer.from(proof, 'hex'), Buffer.from(linkKeyOf(key, Number(expiry))), challenge);
+    return leftMs > 0 && tickets.isValid('challenge', challenge) && keys().some(proves)
+      ? leftMs
+      : 0;
+  };
+  /** Null if the request has no right to a token. A link's key gets no later one. */
+  const grantFor = (request: IncomingMessage): object | null => {
+    if (hasProof(request)) {
+      const expiry = Date.now() + LIFE_MS.token;
+      return { token: tickets.issue('token'), key: `${expiry}.${linkKeyOf(keys()[0]!, expiry)}` };
+    }
+    const leftMs = Math.min(linkLifeMs(request), LIFE_MS.token);
+    return leftMs > 0 ? { token: tickets.issue('token', leftMs) } : null;
+  };
   const hasToken = ({ headers }: IncomingMessage): boolean =>
     tickets.isValid('token', headers.authorization?.replace(/^Bearer /, '') ?? '');
   const refuse = (response: ServerResponse): void => {
@@ -48,17 +72,18 @@ export function withSignIn(
     answer(response, 401, { error: { code: 'SECRET_REQUIRED', message } });
   };
   return (request, response) => {
-    const isTokenCall = request.url === `/${TOKEN_PATH}`;
     try {
-      const mayPass =
-        request.url === '/' || hasProof(request) || (!isTokenCall && hasToken(request));
+      if (request.url === `/${TOKEN_PATH}`) {
+        const grant = grantFor(request);
+        return grant === null ? refuse(response) : answer(response, 200, grant);
+      }
+      const mayPass = PAGE.test(request.url!) || hasProof(request) || hasToken(request);
       if (!mayPass) return refuse(response);
     } catch (error) {
       const message = (error as Error).message;
       return answer(response, 500, { error: { code: 'INTERNAL', message } });
     }
-    if (isTokenCall) answer(response, 200, { token: tickets.issue('token') });
-    else listener(request, response);
+    listener(request, response);
   };
 }
 
@@ -66,8 +91,8 @@ export function withSignIn(
 class Tickets {
   readonly #key = randomBytes(32);
 
-  issue(kind: Ticket): string {
-    const expiry = Math.ceil(performance.now() + LIFE_MS[kind]);
+  issue(kind: Ticket, lifeMs: number = LIFE_MS[kind]): string {
+    const expiry = Math.ceil(performance.now() + lifeMs);
     return `${expiry}.${proofOf(this.#key, `${kind} ${expiry}`).toString('hex')}`;
   }
 

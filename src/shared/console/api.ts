@@ -127,6 +127,8 @@ export interface Session {
   /** Authentication is on, and the request carried no valid token or client certificate. */
   readonly needsSignIn: boolean;
   readonly user: string | null;
+  /** The consoles of a server's other members, if they have `--ui` too. Missing before a sign-in. */
+  readonly otherConsoles?: readonly { readonly member: string; readonly url: string }[];
 }
 
 export interface Listing<Row> {

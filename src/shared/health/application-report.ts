@@ -32,6 +32,8 @@ export interface ClusterView {
 
 /** With fewer batches in a minute, a file delays too few answers to matter. */
 const SLOWING_BATCHES_MIN = 30;
+/** A release counts as failed for this long after a crash, also if it serves again. */
+const FAILED_MS = 30_000;
 
 export function applicationStatus(facts: ApplicationFacts, view: ClusterView): ApplicationStatus {
   const { members, hasLeader } = view;
@@ -46,7 +48,7 @@ export function applicationStatus(facts: ApplicationFacts, view: ClusterView): A
   const holderRole = active !== null ? 'active' : own?.servesSince ? 'stopping' : 'starting';
   const known = members.flatMap(({ last }) => last?.status.launcher ?? []);
   const outputs = known.flatMap(one => one.outputs);
-  const hasBackups = members.some(({ id }) => facts.launchers[id]?.hasBackups);
+  const hasBackups = facts.hasBackups || members.some(({ id }) => facts.launchers[id]?.hasBackups);
   return {
     active,
     since: active === null ? null : (own?.servesSince ?? null),
@@ -127,21 +129,66 @@ function trafficOf(all: readonly Traffic[]): Traffic {
   };
 }
 
-/** @param onlyOn The members that could run it, if they are fewer than the quorum alone would allow to fail. */
+export interface Succession {
+  /** The members that answer, and could run the application. */
+  readonly able: readonly LauncherMember[];
+  /** They are fewer than the quorum alone would allow to fail. */
+  readonly isScarce: boolean;
+  readonly step: string | undefined;
+}
+
+/** @param succession Null if all members could run the application. */
 export function applicationProblems(
   context: ProblemContext,
-  { waitsFor, release, traffic }: ApplicationStatus,
-  onlyOn: readonly LauncherMember[] | false,
-  step = `Restart the other nodes with the release ${JSON.stringify(release)}.`,
+  status: ApplicationStatus,
+  view: ClusterView,
+  succession: Succession | null,
 ): Problem[] {
-  if (waitsFor !== null) return [makeProblem(context, 'APPLICATION_DOWN', { detail: waitsFor })];
+  const { waitsFor, traffic } = status;
+  const rollout = rolloutProblems(context, status, view, succession);
+  if (waitsFor !== null) {
+    const failed = rollout.filter(({ name }) => name === 'RELEASE_FAILED');
+    return [makeProblem(context, 'APPLICATION_DOWN', { detail: waitsFor }), ...failed];
+  }
   const slowing = traffic.paths
     .filter(({ batches }) => batches >= SLOWING_BATCHES_MIN && 2 * batches > traffic.batches)
     .map(({ path, batches }) => {
       const detail = `It was in ${batches} of the last minute's ${Math.max(batches, traffic.batches)} batches. ${slowFileStep(path)}`;
       return makeProblem(context, 'FILE_SLOWS_ANSWERS', { subject: path, detail });
     });
-  if (onlyOn === false) return slowing;
-  const detail = `It can run only on ${onlyOn.map(({ name }) => name).join(' and ')}. ${step}`;
-  return [makeProblem(context, 'ROLLOUT_UNFINISHED', { detail }), ...slowing];
+  return [...rollout, ...slowing];
+}
+
+/** A rollout either goes on or goes back, so a release that has just failed is never recommended for the other nodes. */
+function rolloutProblems(
+  context: ProblemContext,
+  { release, nodes, failures }: ApplicationStatus,
+  { members, now }: ClusterView,
+  succession: Succession | null,
+): Problem[] {
+  const hasFailed = members.map(one => reports(one, 'RELEASE_FAILED'));
+  if (nodes.some((one, i) => one.release === release && hasFailed[i])) return [];
+  const failure = failures.find(one => one.release === release);
+  const isLagging = (one: LauncherMember, i: number) =>
+    succession !== null && one.isReachable && !succession.able.includes(one) && !hasFailed[i];
+  const isUnfinished = succession?.isScarce || members.some(isLagging);
+  // A launcher stops reporting its failure whenever the application serves again.
+  const keepsFailing = nodes.some(one => one.release === release && one.unready === 'failed');
+  const isRecent = failure !== undefined && now - failure.at < FAILED_MS;
+  if (failure && (keepsFailing || (isRecent && isUnfinished && succession!.step === undefined))) {
+    const detail = `Its release is ${JSON.stringify(release)}: ${failure.reason}.`;
+    return [makeProblem(context, 'RELEASE_FAILED', { subject: failure.node, detail })];
+  }
+  if (succession === null || !isUnfinished) return [];
+  const { able, isScarce, step } = succession;
+  const next =
+    step ?? `If the release ${JSON.stringify(release)} works, restart the other nodes with it.`;
+  const detail = `It can run only on ${able.map(({ name }) => name).join(' and ')}. ${next}`;
+  const impact = isScarce ? 'degraded' : 'none';
+  return [makeProblem(context, 'ROLLOUT_UNFINISHED', { detail, impact })];
+}
+
+/** Whether the member's recent status has a problem of this name. */
+export function reports({ recent }: Pick<LauncherMember, 'recent'>, name: string): boolean {
+  return recent?.status.problems.some(problem => problem.name === name) ?? false;
 }

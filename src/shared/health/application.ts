@@ -67,6 +67,8 @@ export interface ApplicationFacts
   extends Pick<ApplicationStatus, 'active' | 'release' | 'waitsFor' | 'lastFailure'> {
   /** The id of the member that holds the election. */
   readonly holder: number | null;
+  /** Whether this launcher has a backup location. `launchers` has that only once it has joined. */
+  readonly hasBackups?: boolean;
   /** The ids of the members whose release may run. Missing if that holds for all. */
   readonly runsOn?: readonly number[];
   /** What lets it run on the others, unless that is the serving release. */

@@ -523,6 +523,15 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       "If it does not serve again soon, read what its start answers, and why earlier starts have failed. The console and `kontiki status` show both, with the application's last output.",
     command: plain('kontiki status'),
   },
+  APPLICATION_HANGING: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'impaired',
+    meaning:
+      'The application runs, but answers --ready not at all or with 5xx, so its requests probably wait or fail.',
+    advice:
+      "If that lasts, it is restarted automatically. Read its output in the node's log, and look for a deadlock, a very long request, or the failure of a service that it needs.",
+  },
   APPLICATION_CRASHING: {
     only: 'library',
     severity: 'warning',
@@ -536,7 +545,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     only: 'library',
     severity: 'warning',
     impact: 'degraded',
-    meaning: "The node's new release of the application has failed, so the node is not ready.",
+    meaning: "The node's new release of the application has failed.",
     advice:
       "Deploy a corrected release or the previous one, or restart the node to try again. The console and `kontiki status` list the failure, with the application's last output.",
     command: plain('kontiki status'),
@@ -546,7 +555,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'warning',
     impact: 'degraded',
     meaning:
-      'Too few nodes have the release of the application that may run, so requests wait if those fail.',
+      'Not all nodes have the release and the flags of the application that serves, so fewer nodes can take over.',
     advice:
       'That is normal during a rolling deploy. Otherwise finish the deploy, or restart those nodes with the previous release.',
     command: plain('kontiki status'),

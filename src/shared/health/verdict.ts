@@ -29,6 +29,7 @@ const SENTENCES: Partial<Record<ProblemName, string>> = {
   WRITES_STALLED: 'Writes wait: the leader completes none.',
   JOURNAL_FAILING: 'Writes wait: the journal in the checkpoint store takes none.',
   APPLICATION_DOWN: 'Requests wait: the application serves on no node.',
+  APPLICATION_HANGING: 'The application hangs or fails: its ready path gives no good answer.',
   LEASE_EXPIRED: 'Writes wait: the lease in the checkpoint store has expired.',
 };
 

@@ -1,9 +1,11 @@
 // The sign-in at an admin port: the commands and a browser.
 
+import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { LINK_HEADER } from '../../../src/core/replica/admin-names.ts';
 import { CHALLENGE_HEADER, PROOF_HEADER } from '../../../src/core/replica/system-admin-proof.ts';
 import { openAdminPort } from '../../../src/library/app/serve/admin-port.ts';
 import { joinCluster, type KontikiNode } from '../../../src/library/entry/index.ts';
@@ -40,7 +42,7 @@ function skip(ms: number): void {
 }
 
 test('only the page needs no secret', async () => {
-  expect(await statusOf('/')).toBe(200);
+  for (const path of ['/', '/?lang=zh']) expect(await statusOf(path)).toBe(200);
   for (const path of ['/_api/session', '/_api/cluster', '/v2/_api/cluster', '/_api/token'])
     expect(await statusOf(path, { authorization: 'Bearer 1e99.00' }), path).toBe(401);
   expect(await statusOf('/_api/sql', {}, 'POST')).toBe(401);
@@ -86,6 +88,22 @@ test.runIf(hasBrowser)('a browser signs in with the link of `kontiki console`', 
   await second.goto(`${url}/#tab=data`);
   await second.reload();
   await shows(second, 'main', 'private-map');
+});
+
+test("a link's key gets a token with a recent challenge, until the link expires", async () => {
+  const { link } = JSON.parse((await runHere(['console', '--url', url, '-o', 'json'])).stdout);
+  const [, expiry, key] = /&key=(\d+)\.(\w+)$/.exec(link)!;
+  const challenge = (await fetch(`${url}/_api/session`)).headers.get(CHALLENGE_HEADER)!;
+  const proofFor = (given: string, until = expiry) => ({
+    [LINK_HEADER]: `${given} ${until} ${createHmac('sha256', key!).update(given).digest('hex')}`,
+  });
+  const answer = await fetch(`${url}/_api/token`, { headers: proofFor(challenge) });
+  expect(await answer.json()).toEqual({ token: expect.any(String) });
+  for (const wrong of [proofFor('1e99.00'), proofFor(challenge, `${expiry}0`)])
+    expect(await statusOf('/_api/token', wrong)).toBe(401);
+  expect(await statusOf('/_api/session', proofFor(challenge))).toBe(401);
+  using _ = vi.spyOn(Date, 'now').mockReturnValue(Number(expiry));
+  expect(await statusOf('/_api/token', proofFor(challenge))).toBe(401);
 });
 
 test('a proof expires before a token, and a token gets no other', async () => {

@@ -95,6 +95,8 @@ const server = createServer(async (request, response) => {
   }
 }).listen(OWN_PORT ?? PORT, HOST);
 
+if (process.env.CRASH_MS) setTimeout(() => process.exit(4), Number(process.env.CRASH_MS));
+
 if (ON_TERM)
   process.on('SIGTERM', async () => {
     if (ON_TERM === 'ignore') return;

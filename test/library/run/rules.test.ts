@@ -262,12 +262,12 @@ describe('the succession', () => {
       0,
       [
         expect.stringMatching(
-          /^ROLLOUT_UNFINISHED .* Restart the other nodes with the release "v2"/,
+          /^ROLLOUT_UNFINISHED .* If the release "v2" works, restart the other nodes/,
         ),
       ],
     ]);
     await world.deploy(second, 'v2');
-    expect(await verdict()).toEqual(['healthy', 1, []]);
+    expect(await verdict()).toEqual(['healthy', 1, [expect.stringMatching(/^ROLLOUT_UNFINISHED/)]]);
   });
 });
 

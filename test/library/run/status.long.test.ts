@@ -55,6 +55,33 @@ describe('the status', { timeout: 60_000 }, () => {
     expect(names()).toEqual([]);
   });
 
+  test('advises only to go back while a new release keeps crashing', async () => {
+    await using world = await serving();
+    const [machine, watcher] = world.standbys as [Machine, Machine];
+    await world.deploy(machine, 'v2');
+    await world.until(() => world.active === machine);
+    for (let crashes = 0; crashes < 7; crashes++) {
+      applicationOf(machine).crash(1);
+      for (let servedMs = 0; servedMs < 4000; servedMs += world.active === machine ? 600 : 0) {
+        const names = (await reportOf(world, watcher)).problems.map(({ name }) => name);
+        expect(names.filter(name => name !== 'APPLICATION_DOWN')).toEqual(['RELEASE_FAILED']);
+      }
+    }
+  });
+
+  test.each(['hangs', 'answers 500'])('is impaired while the application %s', async how => {
+    await using world = await serving();
+    const [active, watcher] = [world.active!, world.standbys[0]!];
+    Object.assign(applicationOf(active), how === 'hangs' ? { isHung: true } : { status: 500 });
+    await world.clock.advance(17_000);
+    const problems = [{ name: 'APPLICATION_HANGING' }];
+    expect(await reportOf(world, watcher)).toMatchObject({ state: 'impaired', problems });
+    expect(world.machines.map(one => launcherOf(one).isReady)).toEqual([true, true, true]);
+    Object.assign(applicationOf(active), { isHung: false, status: null });
+    await world.clock.advance(12_000);
+    expect((await reportOf(world, watcher)).problems).toEqual([]);
+  });
+
   test('names no active node once that node and a standby are killed', async () => {
     await using world = await serving();
     const [active, [standby, last]] = [world.active!, world.standbys as [Machine, Machine]];

@@ -73,11 +73,14 @@ test.runIf(hasBrowser)(
       const paths = [{ path: WORDS, batches: 90, bytes: 2048 }];
       const problem = { name: 'FILE_SLOWS_ANSWERS', severity: 'warning', subject: WORDS };
       Object.assign(report.application!.traffic, { paths });
-      const problems = [{ ...problem, detail: '', command: null }];
+      const texts = { meaning: '', detail: 'Run `kontiki backup now`', advice: 'Use `--flag`.' };
+      const problems = [{ ...problem, ...texts, command: null }];
       await route.fulfill({ json: { ...report, problems } });
     });
     await shows(page, '.summary.degraded h1', 'one file slows its answers');
     await shows(page, '.traffic tbody', WORDS_SHOWN, 'slows answers', '2 KiB');
+    await shows(page, '.traffic', 'SQLite databases are not listed');
+    await shows(page, '.problem code', 'kontiki backup now --url http://127.0.0.1:', '--flag');
     await expectAccessible(page);
     await page.unrouteAll({ behavior: 'ignoreErrors' });
     await follow(page, 'Cluster');

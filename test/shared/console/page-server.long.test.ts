@@ -63,6 +63,10 @@ test.runIf(hasBrowser)(
     await press(page, 'Delete', 'dialog');
     await shows(page, '.key', 'This key does not exist.');
     await shows(page, '.changes', 'deleted');
+    await press(page, 'New key');
+    await page.locator('.key input').fill('');
+    await press(page, 'Save');
+    await shows(page, '.outcome', 'A key must not be empty.');
   },
   300_000,
 );
@@ -200,6 +204,9 @@ test.runIf(hasBrowser)(
       'Start the member',
     ]);
     await expectAccessible(pages[0]!);
+    await shows(pages[2]!, '.old .members', 'was ');
+    const other = pages[2]!.locator('.other-consoles a', { hasText: 'n1' });
+    expect(await other.getAttribute('href')).toBe(`${members[0]!.clientUrl}/ui#`);
 
     await using client = new EtcdClient({ endpoints: [members[0]!.endpoint], deadlineMs: 60_000 });
     const fill = async () => {

@@ -157,6 +157,7 @@ test('every problem is raised here, but for those of mixed-service.proof.test.ts
     'ALARM',
     'APPLICATION_CRASHING',
     'APPLICATION_DOWN',
+    'APPLICATION_HANGING',
     'FILE_SET_ASIDE',
     'FILE_SLOWS_ANSWERS',
     'FOLDER_CHECK_SLOW',

@@ -10,7 +10,7 @@ const CAUSES: Partial<Record<ProblemName, string>> = {
   APPLICATION_CRASHING: 'it keeps crashing',
   RELEASE_FAILED: 'a new release has failed',
   ROLLOUT_UNFINISHED: 'a rollout is not finished',
-  BACKUP_FAILING: 'its backups fail',
+  BACKUP_FAILING: 'its backups fail or have lost data',
   FILE_SLOWS_ANSWERS: 'one file slows its answers',
   WRITE_UNREPORTED: 'a write was found late',
   FOLDER_CHECK_SLOW: 'the check of its open files slows its answers',
@@ -51,7 +51,10 @@ export const enApplication = {
   setLocation: 'Give all nodes KONTIKI_BACKUP.',
   noBackupYet: 'no backup yet',
   backupFollows: 'This time follows each write within seconds.',
-  backupFails: 'Backups fail, so later writes may be missing.',
+  backupFails: 'Backups fail or have lost data. See the problem above.',
+  noTime: 'no time can be restored',
+  unknown: 'not known',
+  waitsForPeers: 'This node waits for its peers.',
 
   starting: (release: string, node: string, time: string) =>
     `Starting ${named(release)} on ${node}, for ${time}`,
@@ -113,6 +116,7 @@ export const enApplication = {
   batches: 'Replicated batches',
   ofWrites: "of the application's writes",
   paths: 'Files that were replicated most',
+  withoutDatabases: 'SQLite databases are not listed here, but count in the batches.',
   path: 'File',
   inBatches: 'In batches',
   bytes: 'Size of the changes',

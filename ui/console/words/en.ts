@@ -31,6 +31,8 @@ export const en = {
   dismiss: 'Close',
   back: 'Back',
   noAnswer: 'This member does not answer. Open the console of another one.',
+  otherConsoles: 'Other members:',
+  formerly: (role: string) => `was ${role}`,
   noAnswerToAction: 'No answer came. The action may or may not have taken effect.',
   foreignAnswer: (status: string) =>
     `Something other than the console has answered (${status}). You may have to sign in again: reload the page.`,
@@ -48,6 +50,7 @@ export const en = {
 
   sentence: (report: ClusterReport) => report.sentence,
   explain: (problem: Problem, _kind: AdviceKind): Pick<Problem, 'meaning' | 'advice'> => problem,
+  detail: (text: string) => text,
   cause: 'Cause:',
   problems: 'Problems',
   problemCount: (n: number) => plural(n, 'problem'),

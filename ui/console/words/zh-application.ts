@@ -6,7 +6,7 @@ const CAUSES: Partial<Record<ProblemName, string>> = {
   APPLICATION_CRASHING: '它反复崩溃',
   RELEASE_FAILED: '新的发布版本失败了',
   ROLLOUT_UNFINISHED: '发布尚未完成',
-  BACKUP_FAILING: '备份失败',
+  BACKUP_FAILING: '备份失败或丢失了数据',
   FILE_SLOWS_ANSWERS: '有一个文件拖慢了响应',
   WRITE_UNREPORTED: '有一次写入未被及时发现',
   FOLDER_CHECK_SLOW: '对已打开文件的检查拖慢了响应',
@@ -46,7 +46,10 @@ export const zhApplication: typeof enApplication = {
   setLocation: '请为所有节点设置 KONTIKI_BACKUP。',
   noBackupYet: '尚无备份',
   backupFollows: '每次写入后，该时间会在几秒内更新。',
-  backupFails: '备份失败，之后的写入可能没有备份。',
+  backupFails: '备份失败或丢失了数据，请查看上方的问题。',
+  noTime: '没有可恢复的时间点',
+  unknown: '未知',
+  waitsForPeers: '本节点正在等待其他节点。',
 
   starting: (release, node, time) => `${named(release)}正在 ${node} 上启动，已用时 ${time}`,
   steps: {
@@ -105,6 +108,7 @@ export const zhApplication: typeof enApplication = {
   batches: '复制批次',
   ofWrites: '来自应用的写入',
   paths: '复制最多的文件',
+  withoutDatabases: '此处不列出 SQLite 数据库，但它们计入批次。',
   path: '文件',
   inBatches: '所在批次数',
   bytes: '改动大小',

@@ -30,7 +30,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   MEMBER_UNREACHABLE: [
     '该成员没有响应：它已停止，或与网络断开。',
-    '请启动该成员，或修复它的网络。命令可检查它的端口。只有在它永久丢失时，才用 kontiki member remove 移除它并添加新成员。',
+    '请启动该成员，或修复它的网络。命令可检查它的端口。只有在它永久丢失时，才用 `kontiki member remove` 移除它并添加新成员。',
     '请启动该节点，或修复它的网络。丢失的实例会被自动替换。固定 id 的节点永久丢失时，请调用 node.members.remove()；使用 joinCluster() 时，请改用空卷启动它。',
   ],
   LINK_DOWN: [
@@ -56,7 +56,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   DATABASE_FULL: [
     '数据库已占满配额或存储卷，增加数据的写入会失败。',
-    `请删除不需要的键，再用命令丢弃历史。写入会自动恢复。删除之后请从 kontiki status -o table 获取新的修订号：较早的修订号不会释放已删除的键。${COMPACT}`,
+    `请删除不需要的键，再用命令丢弃历史。写入会自动恢复。删除之后请从 \`kontiki status -o table\` 获取新的修订号：较早的修订号不会释放已删除的键。${COMPACT}`,
   ],
   DATABASE_NEARLY_FULL: ['数据库接近配额，达到配额后写入会失败。', `请用命令丢弃历史。${COMPACT}`],
   DISK_NEARLY_FULL: [
@@ -110,11 +110,11 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   STATE_DIFFERS: [
     '该节点的状态或结果与其他节点不同，因此应答可能有误。',
-    '请在所有节点上运行同一个确定性的程序，然后运行 kontiki repair --keep NAME 或调用 node.repair({ keep: ID })，指定状态正确的节点。没有磁盘的副本会自行修复。',
+    '请在所有节点上运行同一个确定性的程序，然后运行 `kontiki repair --keep NAME` 或调用 node.repair({ keep: ID })，指定状态正确的节点。没有磁盘的副本会自行修复。',
   ],
   ANSWERS_DIFFERED: [
     '没有磁盘的副本曾依据不同的状态应答调用方。它们现已一致，但当前状态可能与部分应答矛盾。',
-    '请对照存储中另存的状态检查数据，并用命令加以更正。然后运行 kontiki repair --keep NAME 或调用 node.repair({ keep: node.id }) 来确认。',
+    '请对照存储中另存的状态检查数据，并用命令加以更正。然后运行 `kontiki repair --keep NAME` 或调用 node.repair({ keep: node.id }) 来确认。',
   ],
   MACHINE_STALLED: [
     '该节点的程序无法应用某条命令。它不再处理调用，但在法定人数需要它时会继续投票。',
@@ -146,19 +146,23 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   APPLICATION_DOWN: [
     'kontiki run 的应用没有在任何节点上提供服务，请求正在等待。',
-    '如果应用没有很快恢复服务，请在控制台或 kontiki status 中查看其启动的响应，以及之前的启动失败的原因和应用最后的输出。',
+    '如果应用没有很快恢复服务，请在控制台或 `kontiki status` 中查看其启动的响应，以及之前的启动失败的原因和应用最后的输出。',
   ],
   RELEASE_FAILED: [
-    '该节点上应用的新发布版本运行失败，因此节点未就绪。',
-    '请部署修正后的版本或上一个版本，或重启该节点以重试。控制台和 kontiki status 会列出这次失败及应用最后的输出。',
+    '该节点上应用的新发布版本失败了。',
+    '请部署修正后的版本或上一个版本，或重启该节点以重试。控制台和 `kontiki status` 会列出这次失败及应用最后的输出。',
   ],
   ROLLOUT_UNFINISHED: [
-    '拥有可运行的应用发布版本的节点太少，这些节点一旦故障，请求就会等待。',
+    '并非所有节点都具有正在服务的应用的发布版本和参数，因此能接管的节点变少了。',
     '滚动部署期间这是正常现象。否则请完成部署，或用上一个版本重启这些节点。',
   ],
   FILE_SET_ASIDE: [
     '该节点在 --dir 或 --file 的路径上发现了不属于本集群的数据、仍被其他进程使用的数据，或停止时未能复制最后写入的数据，并已将其移走。',
-    '如果这是你需要的数据，请用 kontiki replace 载入它。之后请将其删除，或把它移到别处。',
+    '如果这是你需要的数据，请用 `kontiki replace` 载入它。之后请将其删除，或把它移到别处。',
+  ],
+  APPLICATION_HANGING: [
+    '应用正在运行，但对 --ready 的请求没有响应或返回 5xx，因此它的请求很可能在等待或失败。',
+    '如果持续下去，应用会被自动重启。请在该节点的日志中查看它的输出，并排查死锁、耗时很长的请求，或它所依赖的服务的故障。',
   ],
   COPY_NOT_READY: [
     '该节点的应用数据副本不是最新的，因此它无法立即接管。',
@@ -166,7 +170,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   APPLICATION_CRASHING: [
     '应用在该节点上接连退出，每次都没有持续服务 30 秒。每次重启期间请求都要等待。',
-    '控制台和 kontiki status 会列出故障以及应用最后的输出。请修复原因，并部署该版本。',
+    '控制台和 `kontiki status` 会列出故障以及应用最后的输出。请修复原因，并部署该版本。',
   ],
   FILE_SLOWS_ANSWERS: [
     '应用的这个文件出现在大多数复制批次中。响应要等之前的所有改动复制完成后才能发出，因此该文件拖慢了响应。',
@@ -207,7 +211,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   SIZE_MISMATCH: [
     '集群的成员与声明的成员不一致。',
     '请启动缺少的成员，或修正声明的列表。在 Kubernetes 上请用 helm upgrade 而不是 kubectl scale 调整规模。',
-    '请启动已声明的成员。要调整规模，请运行 kontiki member scale-down --keep NAME,...，并把新列表交给每个成员。',
+    '请启动已声明的成员。要调整规模，请运行 `kontiki member scale-down --keep NAME,...`，并把新列表交给每个成员。',
   ],
   JOB_FAILING: [
     '该任务的上次运行失败了。',

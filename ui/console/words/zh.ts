@@ -1,6 +1,7 @@
 import type { ClusterReport } from '../../../src/shared/console/api.ts';
 import type { Words } from './en.ts';
 import { zhApplication } from './zh-application.ts';
+import { detail } from './zh-details.ts';
 import { explain } from './zh-problems.ts';
 
 /** The sentences of src/shared/health/verdict.ts, by the worst problem. */
@@ -14,6 +15,8 @@ const FAILURES: Record<string, string> = {
   ALARM: '写入被拒绝：有告警未解除。',
   DISK_STALLED: '写入在等待：没有响应的磁盘过多。',
   WRITES_STALLED: '写入在等待：领导者没有完成任何写入。',
+  JOURNAL_FAILING: '写入在等待：检查点存储中的日志不接受写入。',
+  APPLICATION_HANGING: '应用已卡住或出错：它的就绪路径没有正常响应。',
   LEASE_EXPIRED: '写入在等待：检查点存储中的租约已过期。',
 };
 
@@ -56,6 +59,8 @@ export const zh: Words = {
   dismiss: '关闭',
   back: '返回',
   noAnswer: '本成员没有响应。请打开其他成员的控制台。',
+  otherConsoles: '其他成员：',
+  formerly: role => `曾是${role}`,
   noAnswerToAction: '没有收到响应。操作可能已生效，也可能没有。',
   foreignAnswer: status => `响应并非来自控制台（${status}）。可能需要重新登录：请刷新页面。`,
   lastKnown: time => `当前显示的是 ${time} 的状态。`,
@@ -72,6 +77,7 @@ export const zh: Words = {
 
   sentence,
   explain,
+  detail,
   cause: '原因：',
   problems: '问题',
   problemCount: n => `${n.toLocaleString('en')} 个问题`,

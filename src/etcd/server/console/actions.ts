@@ -68,6 +68,7 @@ export function deleteKey(scope: ActionScope, args: Actions['delete']['args']): 
 
 /** A tag is the key's mod revision, which is 0 for a key that does not exist. */
 function hasTag(key: Uint8Array, tag: string | null): Compare {
+  if (key.length === 0) throw new ApiError('BAD_REQUEST', 'A key must not be empty.');
   if (tag !== null && !/^[1-9]\d{0,14}$/.test(tag))
     throw new ApiError('BAD_REQUEST', 'tag must be the tag of a version that was read.');
   const targetUnion = { kind: 'modRevision', modRevision: Number(tag) } as const;

@@ -136,7 +136,17 @@ export class ServerSource {
       canAct: this.#canAct,
       needsSignIn: rights === null,
       user: rights?.user || null,
+      ...(rights !== null && { otherConsoles: this.#otherConsoles() }),
     };
+  }
+
+  #otherConsoles(): NonNullable<Session['otherConsoles']> {
+    const { id, members, membership } = this.#member;
+    return [...membership.newestVersion().members.keys()].flatMap(other => {
+      const url = members.get(other)?.clientUrls.find(one => /^https?:\/\//.test(one));
+      if (other === id || url === undefined) return [];
+      return { member: members.nameOf(other), url: `${url.replace(/\/+$/, '')}/ui` };
+    });
   }
 
   async #listing<Row>(

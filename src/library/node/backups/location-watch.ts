@@ -68,7 +68,7 @@ export class LocationWatch {
     const detail =
       unseen !== null &&
       this.#look.at - unseen.since >= UNSEEN_MS &&
-      `this node does not see the cluster's backup of ${new Date(unseen.date).toISOString()} (${unseen.why}). All nodes must share one backup location, outside their containers and volumes. If the location is new, run \`kontiki backup now\``;
+      `this node does not see the cluster's backup of ${new Date(unseen.date).toISOString()} (${unseen.why}). All nodes must share one backup location, outside their containers and volumes. If the location is new, run \`kontiki backup now --url URL\``;
     return [
       ...localProblem('TWO_CLUSTERS', kind === 'missingWrites' && text),
       ...localProblem('BACKUP_FAILING', detail || (kind === 'other' && text)),

@@ -79,6 +79,8 @@ const PROBE_EVERY_MS = 10_000;
 const START_PAUSE_SHARE = 1 / 4;
 const INSPECT_MS = 2000;
 const UNREADY_MS_MAX = 30_000;
+/** An application that has shown no sign of life for this long is reported. */
+const HANG_MS = 5000;
 /** After the switch to WAL, the application has this many leases to answer again. */
 const RECHECK_LEASES = 2;
 
@@ -94,6 +96,8 @@ export class Epoch {
   route: LocalRoute | null = null;
   /** In milliseconds since 1970. */
   servesSince: number | null = null;
+  /** The detail of APPLICATION_HANGING; null while the application answers. */
+  hang: string | null = null;
   readonly #parts: EpochParts;
   readonly #lock: Lock;
   /** Closes the gate for good, and kills the application. */
@@ -297,6 +301,11 @@ export class Epoch {
       const isBusy = requests.showProgress() && !reportsFailure;
       if (doubtedSince !== null && (application.hasReadMore(requests.all) || isBusy))
         doubtedSince = now;
+      const silentMs = now - (doubtedSince ?? now);
+      this.hang =
+        silentMs < HANG_MS
+          ? null
+          : `It has shown no sign of life for ${Math.round(silentMs / 1000)} s, and is restarted after ${UNREADY_MS_MAX / 1000} s.`;
     });
     onAbort(this.#ended.signal, () => timer.cancel());
     for (;;) {

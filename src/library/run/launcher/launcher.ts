@@ -180,29 +180,31 @@ export class Launcher implements Router {
   }
 
   get status(): ApplicationFacts {
-    const { node, site } = this.#parts;
+    const { node, site, settings } = this.#parts;
     // The roster may still name an epoch of this node that has ended.
     const hasEnded = this.#roster.serving?.node === node.id && this.#state.kind !== 'running';
-    return statusOf(
-      this.#facts(),
-      hasEnded ? 0 : this.epoch,
-      node.applicationPort.nameOf,
-      site.file,
-    );
+    const epoch = hasEnded ? 0 : this.epoch;
+    const status = statusOf(this.#facts(), epoch, node.applicationPort.nameOf, site.file);
+    return { ...status, hasBackups: settings.hasBackups };
   }
 
   get problems(): LocalProblem[] {
     const { node, site } = this.#parts;
     const unreached = this.#queue.flatMap(one => this.#ports.problemWith(one.node) ?? []);
+    const epoch = this.#state.kind === 'running' ? this.#state.epoch : null;
+    // The pause before a start may be as long as STABLE_MS.
+    const isUnproven = epoch !== null && this.#failures > 1 && (epoch.servedMs ?? 0) < STABLE_MS;
+    const sinceCrashMs = this.#parts.clock.now() - this.#crashedAt;
     return [
       ...problemsOf(this.#facts(), node.applicationPort.nameOf, site.file),
       ...localProblem(
         'APPLICATION_CRASHING',
         !this.#isOnTrial &&
-          this.#parts.clock.now() - this.#crashedAt < STABLE_MS &&
+          sinceCrashMs < (isUnproven ? 3 : 1) * STABLE_MS &&
           `It has failed ${this.#failures} times in a row on this node.`,
       ),
       ...localProblem('COPY_NOT_READY', this.#state.kind !== 'running' && this.#checks.unreadyText),
+      ...localProblem('APPLICATION_HANGING', epoch?.route ? epoch.hang : null),
       ...localProblem('PORT_BLOCKED', unreached.length > 0 && unreached.join(' ')),
       ...localProblem('PORT_UNGUARDED', this.route?.gate && this.route.ports?.problem),
     ];

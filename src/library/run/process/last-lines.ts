@@ -16,26 +16,29 @@ export class LastLines {
   #whole: Buffer = Buffer.alloc(0);
   /** The unfinished line of each stream. */
   readonly #partial: Buffer[] = [];
+  #bytes = 0;
 
-  /** Without colours and empty lines. */
+  /** Without colours and empty lines. If earlier output is left out, the first line is a mark. */
   get lines(): string[] {
-    const lines = [...this.#whole.toString().split('\n'), ...this.#partial.map(String)]
+    const all = [...this.#whole.toString().split('\n'), ...this.#partial.map(String)]
       // A progress bar writes its line again after each carriage return.
       .map(line => stripVTControlCharacters(line).trimEnd().split('\r').at(-1)!)
       .filter(line => line !== '')
-      .flatMap(shortenTrace)
+      .flatMap(shortenTrace);
+    const lines = all
       .slice(-LINES_MAX)
       .map(line =>
         line.length > LINE_CHARS_MAX ? `${line.slice(0, LINE_CHARS_MAX).toWellFormed()}…` : line,
       );
     while (lines.join('').length > CHARS_MAX) lines.shift();
-    return lines;
+    return lines.length < all.length || this.#bytes > KEPT_BYTES ? ['…', ...lines] : lines;
   }
 
   /** Returns the function that takes the bytes of one stream. */
   stream(): (bytes: Buffer) => void {
     const i = this.#partial.push(Buffer.alloc(0)) - 1;
     return bytes => {
+      this.#bytes += bytes.length;
       const end = bytes.lastIndexOf(NEWLINE) + 1;
       if (end > 0) {
         this.#whole = endOf([this.#whole, this.#partial[i]!, bytes.subarray(0, end)]);

@@ -54,9 +54,9 @@ test('the last lines are whole, plain and bounded', () => {
   out(accent.subarray(1));
   expect(last.lines).toEqual(['red', '99%', 'between', 'café']);
   out(Buffer.from('a\n'.repeat(100)));
-  expect(last.lines).toHaveLength(20);
+  expect(last.lines).toEqual(['…', ...Array(20).fill('a')]);
   out(Buffer.from(`${'x'.repeat(1000)}\n`.repeat(100)));
-  expect(last.lines).toEqual(Array(6).fill(`${'x'.repeat(300)}…`));
+  expect(last.lines).toEqual(['…', ...Array(6).fill(`${'x'.repeat(300)}…`)]);
 });
 
 test('a long stack trace keeps its error and its first frames', () => {

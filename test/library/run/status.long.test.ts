@@ -73,12 +73,12 @@ describe('the status', { timeout: 60_000 }, () => {
     await using world = await serving();
     const [active, watcher] = [world.active!, world.standbys[0]!];
     Object.assign(applicationOf(active), how === 'hangs' ? { isHung: true } : { status: 500 });
-    await world.clock.advance(17_000);
+    await world.clock.advance(22_000);
     const problems = [{ name: 'APPLICATION_HANGING' }];
     expect(await reportOf(world, watcher)).toMatchObject({ state: 'impaired', problems });
     expect(world.machines.map(one => launcherOf(one).isReady)).toEqual([true, true, true]);
     Object.assign(applicationOf(active), { isHung: false, status: null });
-    await world.clock.advance(12_000);
+    await world.clock.advance(17_000);
     expect((await reportOf(world, watcher)).problems).toEqual([]);
   });
 

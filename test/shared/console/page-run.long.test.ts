@@ -64,7 +64,8 @@ test.runIf(hasBrowser)(
     await shows(page, row(first), 'does not answer', 'last seen');
     await deploy(first, 'v4');
     await shows(page, row(first), 'v4', 'yes');
-    await shows(page, 'h1', 'Healthy');
+    await shows(page, 'h1', 'a rollout is not finished');
+    await shows(page, '.problem', ' and ', 'If the release "v4" works');
     await shows(page, '.failure', 'Release v3: 1 failure', WORDS_SHOWN);
 
     // The launchers' tests find such a file. Here only its display matters.

@@ -94,6 +94,11 @@ export const DETAILS: readonly (readonly [english: string, chinese: string])[] =
     '{1} 是活动节点，它忽略了 {2*} 会复制的路径。请为所有节点设置相同的 --ignore。',
   ],
   ['Its release is "{}"{}.', '其发布版本是“{1}”{2*}。'],
+  ['Its last check has failed: {}.', '它的上一次检查失败了：{1*}。'],
+  [
+    'It has been comparing or updating its copy for more than {} s.',
+    '它比对或更新副本已超过 {1} 秒。',
+  ],
   ['It has failed {} times in a row on this node.', '它在本节点上已连续失败 {1} 次。'],
   [
     'It has shown no sign of life for {} s, and is restarted after {} s.',

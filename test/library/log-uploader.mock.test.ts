@@ -85,6 +85,7 @@ async function leader(skipCommands: number[] = []) {
     log() {},
     failed() {},
     segmentStored() {},
+    foundEmpty() {},
     async catchUp() {},
     async record(_key: string, name: string) {
       chain = name;

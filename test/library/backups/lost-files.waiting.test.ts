@@ -131,10 +131,20 @@ async function play(seed: number, location: Location, subject: Subject): Promise
   const latest = async () => Math.max(...(await subject.views()).map(({ time }) => time ?? 0));
   await until('the first backup is reported', async () => (await latest()) > 0, WAIT_MS, 100);
   const earlier = await copyOf(location);
-  let written = 0;
+  const acknowledgedAt: number[] = [];
+  // An export whose log ends early succeeds with a warning.
+  const restore = async (time: number) => {
+    const count = await subject.restore(time);
+    const earlier = acknowledgedAt.filter(at => at < time);
+    expect(count ?? Infinity).toBeGreaterThanOrEqual(earlier.length);
+    return count;
+  };
   let isWriting = true;
   const writes = (async () => {
-    for (; isWriting; await pause(250)) await subject.write(++written);
+    for (; isWriting; await pause(250)) {
+      await subject.write(acknowledgedAt.length);
+      acknowledgedAt.push(Date.now());
+    }
   })();
   const stopWriting = () => {
     isWriting = false;
@@ -146,13 +156,13 @@ async function play(seed: number, location: Location, subject: Subject): Promise
   const before = await latest();
   const what = await damage(seed, { location, dice, earlier });
   const damagedAt = performance.now();
-  const isFalse = await subject.restore(before).then(
+  const isFalse = await restore(before).then(
     () => false,
     () => true,
   );
   const isTrue = async () => {
     const views = await subject.views();
-    for (const time of new Set(views.flatMap(one => one.time ?? []))) await subject.restore(time);
+    for (const time of new Set(views.flatMap(one => one.time ?? []))) await restore(time);
     return views.every(({ time, hasProblem }) => hasProblem || (!isFalse && time !== null));
   };
   await until(`all reports are true after ${what}`, isTrue, WAIT_MS, 1000);
@@ -168,7 +178,7 @@ async function play(seed: number, location: Location, subject: Subject): Promise
     return isFalse;
   const hasAll = async () => {
     const time = await latest();
-    return time > 0 && [null, written].includes(await subject.restore(time));
+    return time > 0 && [null, acknowledgedAt.length].includes(await restore(time));
   };
   await until(`the reported time has all writes after ${what}`, hasAll, WAIT_MS, 1000);
   return isFalse;

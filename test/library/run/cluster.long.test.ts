@@ -86,7 +86,7 @@ describe('three launchers', { timeout: 180_000 }, () => {
         if (member === first)
           await expect
             .poll(async () => (await member.admin(['status'])).out)
-            .toMatch(/^degraded\tcan-lose=0\t.*\tstep=It can run only on \S+ Restart the other/);
+            .toMatch(/^degraded\tcan-lose=0\t.*\tstep=It can run only on \S+ If the release/);
       }
       isDone = true;
       await Promise.all(clients);

@@ -18,6 +18,7 @@ const CAUSES: Partial<Record<ProblemName, string>> = {
   FOLDER_PATHS_DIFFER: "its folder's path differs between the nodes",
   FOLDER_PATH_STORED: "it has stored one node's path",
   LINK_LEAVES_FOLDER: 'a link leads out of its folder',
+  COPY_NOT_READY: "a standby's copy is not ready",
   DISK_NEARLY_FULL: 'a disk is nearly full',
 };
 

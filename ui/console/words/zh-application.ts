@@ -14,6 +14,7 @@ const CAUSES: Partial<Record<ProblemName, string>> = {
   FOLDER_PATHS_DIFFER: '各节点的文件夹路径不同',
   FOLDER_PATH_STORED: '它保存了某个节点的路径',
   LINK_LEAVES_FOLDER: '有链接指向文件夹之外',
+  COPY_NOT_READY: '有备用节点的副本尚未就绪',
   DISK_NEARLY_FULL: '有磁盘即将写满',
 };
 

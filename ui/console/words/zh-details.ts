@@ -99,6 +99,8 @@ export const DETAILS: readonly (readonly [english: string, chinese: string])[] =
     'It has been comparing or updating its copy for more than {} s.',
     '它比对或更新副本已超过 {1} 秒。',
   ],
+  ['The application listens on {}.', '应用监听了 {1*}。'],
+  ["The application's ports can't be checked: {}.", '无法检查应用的端口：{1}。'],
   ['It has failed {} times in a row on this node.', '它在本节点上已连续失败 {1} 次。'],
   [
     'It has shown no sign of life for {} s, and is restarted after {} s.',

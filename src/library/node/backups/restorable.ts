@@ -21,6 +21,8 @@ export interface Restorable extends ChainPoint {
   readonly is: 'restorable';
   /** An export of this time has every write up to `index`. */
   readonly time: number;
+  /** The number of segments after the backup. */
+  readonly segments: number;
   /** The paths of the backup and, if there is one, of the last segment. */
   readonly ends: readonly [backup: string, segment?: string];
 }
@@ -78,7 +80,14 @@ export class RestorableSearch {
     const all = await this.#backups(log, stamps);
     // A directory with a checkpoint lists only that, without a date. The instances check their checkpoints.
     if (all[0]?.time === 0)
-      return { is: 'restorable', chain: undefined, index: 0, time: since, ends: [all[0].id] };
+      return {
+        is: 'restorable',
+        chain: undefined,
+        index: 0,
+        time: since,
+        segments: 0,
+        ends: [all[0].id],
+      };
     // Instances have no lineage, and their cluster's id changes while the state goes on.
     const backups = all.filter(one =>
       lineage === null
@@ -87,7 +96,7 @@ export class RestorableSearch {
     );
     const base = backups[0];
     if (base === undefined || backups.every(({ time }) => time < since))
-      return { is: 'absent', why: `the backup of ${new Date(since).toISOString()} is missing` };
+      return { is: 'absent', why: missingText(since) };
     if (base.id !== this.#base) this.#intact.clear();
     this.#base = base.id;
     const why = await this.#damageOf(base.id, stamps.get(base.id), base.time, wall, async () => {
@@ -104,7 +113,14 @@ export class RestorableSearch {
     { own, stored, wall }: Expectation,
   ): Promise<Restorable | Shortfall> {
     const chain = link?.chain;
-    let found: Restorable = { is: 'restorable', chain, index: position, time, ends: [id] };
+    let found: Restorable = {
+      is: 'restorable',
+      chain,
+      index: position,
+      time,
+      segments: 0,
+      ends: [id],
+    };
     if (link === undefined) return found;
     const stamps = await this.#stampsIn(log, link.chain, sortKey(position + 1));
     const listed = [...stamps.keys()].flatMap(name => parseSegment(name) ?? []);
@@ -184,11 +200,16 @@ export class RestorableSearch {
   }
 }
 
+export function missingText(date: number): string {
+  return `the backup of ${new Date(date).toISOString()} is missing`;
+}
+
 /** The segment must continue `found`. */
 export function withSegment(found: Restorable, segment: Segment): Restorable {
   return {
     ...found,
     index: segment.last.index,
+    segments: found.segments + 1,
     time: Math.max(found.time, segment.time),
     ends: [found.ends[0], `${found.chain}/${segmentName(segment)}`],
   };

@@ -15,6 +15,7 @@ import { logUser, type StoredLog, type UseLog } from './log/stored-log.ts';
 import type { BackupSettings } from './options.ts';
 import {
   type ChainPoint,
+  missingText,
   type Restorable,
   RestorableSearch,
   type Shortfall,
@@ -41,8 +42,8 @@ type Finding = Restorable | Shortfall | { readonly is: 'unreadable'; readonly wh
 const TICK_MS = 250;
 /** Longer than an election. */
 const LEADERLESS_MS = 5000;
-/** A check lists all segments since the newest backup, so the pause is also a multiple of its duration. */
-const PAUSE = { durations: 50, maxMs: 300_000 };
+/** A whole check lists all segments since the newest backup. While those are many, most checks look only at the ends. */
+const WHOLE_PAUSE = { msPerSegment: 10, maxMs: 240_000 };
 /** A location that loses every new backup must not be filled with them. The pause doubles. */
 const REPAIR_MS = { first: 5000, max: 3_600_000 };
 
@@ -56,6 +57,7 @@ export class RestoreCheck {
   #timer: Timer | null = null;
   #leaderSeenAt = 0;
   #dueAt = 0;
+  #wholeAt = 0;
   /** Null unless a check is running. */
   #answeredAt: number | null = null;
   /** Null before the first check, and after a new backup. */
@@ -130,6 +132,20 @@ export class RestoreCheck {
     this.#tick();
   }
 
+  /** The uploader may be first to find the location empty, as after a restart. Its new backup must not hide the loss. */
+  foundEmpty(): void {
+    const { own, lineage, lastBackupAt, failed } = this.#host;
+    // After a restore or a fork, the recorded backup may be that of the earlier cluster or history.
+    const isRecordOwn = own().history === undefined && !lineage()?.predecessors.length;
+    const date = lastBackupAt();
+    if (date === 0 || this.#loss.text !== null || !(this.#hasSeen || isRecordOwn)) return;
+    failed(`${this.#loss.add(missingText(date))}.`);
+  }
+
+  get #hasSeen(): boolean {
+    return this.#seen !== null && this.#seen.history === this.#host.own().history;
+  }
+
   get #isInCharge(): boolean {
     const { clock, isLeader } = this.#host;
     return isLeader() || clock.now() - this.#leaderSeenAt >= LEADERLESS_MS;
@@ -145,6 +161,7 @@ export class RestoreCheck {
     this.#found = null;
     this.#suspected = null;
     this.#dueAt = 0;
+    this.#wholeAt = 0;
     this.#repair.isWanted = false;
   }
 
@@ -162,10 +179,10 @@ export class RestoreCheck {
     const round = this.#round;
     const beganAt = clock.now();
     const isDue = beganAt >= this.#dueAt;
-    let isWhole = true;
+    let isWhole = isDue && (beganAt >= this.#wholeAt || this.#suspected !== null);
     this.#answeredAt = beganAt;
     const finding = await this.#useLog<Finding>(async log => {
-      const advanced = await this.#advance(log, isDue);
+      const advanced = await this.#advance(log, isWhole);
       isWhole = advanced === null;
       if (advanced !== null) return advanced;
       return this.#search.find(log, {
@@ -179,8 +196,9 @@ export class RestoreCheck {
     this.#answeredAt = null;
     if (round !== this.#round || this.#stopped.signal.aborted) return;
     if (finding.is !== 'restorable') return this.#doubt(finding);
-    const pauseMs = Math.min(PAUSE.durations * (clock.now() - beganAt), PAUSE.maxMs);
-    if (isWhole) this.#dueAt = clock.now() + Math.max(LOCATION_CHECK.everyMs, pauseMs);
+    const pauseMs = Math.min(WHOLE_PAUSE.msPerSegment * finding.segments, WHOLE_PAUSE.maxMs);
+    if (isDue) this.#dueAt = clock.now() + LOCATION_CHECK.everyMs;
+    if (isWhole) this.#wholeAt = clock.now() + pauseMs;
     this.#found = finding;
     this.#suspected = null;
     this.#seen = { history: own().history };
@@ -191,10 +209,10 @@ export class RestoreCheck {
   }
 
   /** Adds the new segments to the last finding, if both of its ends are as they were. Null calls for a whole check. */
-  async #advance(log: StoredLog, isDue: boolean): Promise<Restorable | null> {
+  async #advance(log: StoredLog, isWhole: boolean): Promise<Restorable | null> {
     const added = this.#added.splice(0);
     const before = this.#found;
-    if (isDue || before?.is !== 'restorable') return null;
+    if (isWhole || before?.is !== 'restorable') return null;
     let found = before;
     // The segments of a new chain count once its backup is saved.
     for (const { segment } of added.filter(({ chain }) => chain === before.chain)) {
@@ -205,7 +223,7 @@ export class RestoreCheck {
   }
 
   #doubt(finding: Exclude<Finding, Restorable>): void {
-    const { clock, own, uploader, failed } = this.#host;
+    const { clock, uploader, failed } = this.#host;
     const { is, why } = finding;
     const now = clock.now();
     // The text of an error may differ each time.
@@ -220,7 +238,7 @@ export class RestoreCheck {
     if (is === 'unreadable' || is === 'forked' || isWanted || now < notBefore) return;
     const pauseMs = Math.min(REPAIR_MS.first * 2 ** count, REPAIR_MS.max);
     this.#repair = { isWanted: true, count: count + 1, notBefore: now + pauseMs };
-    if (is === 'absent' && (this.#seen === null || this.#seen.history !== own().history)) return;
+    if (is === 'absent' && !this.#hasSeen) return;
     failed(`${this.#loss.add(why)}.`);
     uploader()?.abandonChain();
   }

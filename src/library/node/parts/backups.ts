@@ -61,10 +61,11 @@ export class Backups implements NodePart {
     };
     const check = new RestoreCheck(host, settings);
     const segmentStored: OnStored = (...stored) => check.segmentStored(...stored);
+    const foundEmpty = () => check.foundEmpty();
     this.#restoreCheck = check;
     if (dueTimes) this.timed = new TimedBackups({ ...host, check }, settings, dueTimes);
     if (settings.continuous === true && settings.rehearsal !== true)
-      this.#uploader = new LogUploader({ ...host, segmentStored }, settings);
+      this.#uploader = new LogUploader({ ...host, segmentStored, foundEmpty }, settings);
     this.#locationWatch = new LocationWatch(host, settings);
     this.accessCheck = new AccessCheck(inputs.clock, settings, inputs.failed);
   }

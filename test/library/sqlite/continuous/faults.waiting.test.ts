@@ -182,6 +182,15 @@ describe('continuous backup', { timeout: 120_000 }, () => {
     },
   );
 
+  test('a node that starts on an emptied location reports the loss beyond its new backup', async () => {
+    const cluster = await started();
+    await cluster.stop();
+    rmSync(cluster.location, { recursive: true });
+    mkdirSync(cluster.location);
+    await cluster.withBackup(() => cluster.startAll());
+    expect(cluster.node(1).health().alarms).toEqual([expect.stringContaining('has lost data')]);
+  });
+
   test('after a rollback of the disk, the other history is not applied', async () => {
     const cluster = await started();
     await cluster.write(insert(1));

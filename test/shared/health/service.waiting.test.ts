@@ -158,6 +158,7 @@ test('every problem is raised here, but for those of mixed-service.proof.test.ts
     'APPLICATION_CRASHING',
     'APPLICATION_DOWN',
     'APPLICATION_HANGING',
+    'COPY_NOT_READY',
     'FILE_SET_ASIDE',
     'FILE_SLOWS_ANSWERS',
     'FOLDER_CHECK_SLOW',

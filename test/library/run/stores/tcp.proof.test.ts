@@ -10,11 +10,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFailed, test } from 'vitest';
 import { Dice } from '../../../support/dice.ts';
 import { freePorts } from '../../../support/process-ports.ts';
 import { findProgram, hasProgram } from '../../../support/requirements.ts';
-import { dirOf, Launchers, type Member, until } from '../launchers.ts';
+import { dirOf, Launchers, type Member, type Start, until } from '../launchers.ts';
 import { PROCESS_FAULTS } from '../process-faults.ts';
 
 /** A client's connection. Each call rejects unless the server has acknowledged it. */
@@ -169,73 +169,85 @@ const ORDER = [
   'a killed launcher',
 ] as const;
 
+/** Resolves to the number of acknowledged writes. */
+async function keepLedger(server: Server, env: Start['env'] = {}): Promise<number> {
+  const [ownPort, ...ports] = (await freePorts(4)) as [number, ...number[]];
+  const portOf = (member: Member): number => ports[cluster.members.indexOf(member)]!;
+  await using cluster: Launchers = await Launchers.create(3, member => ({
+    ...{ dir: dirOf(member), file: null, dataDir: null, command, ready: `${ownPort}` },
+    flags: ['--tcp', `${portOf(member)}:${ownPort}`],
+    env: { KONTIKI_SECRET: 'a-secret-for-the-tests', ...env },
+  }));
+  onTestFailed(() => console.error(cluster.logs));
+  const folder = join(cluster.folder, 'programs');
+  mkdirSync(folder);
+  const { command, open } = await server.prepare(folder, ownPort);
+  await cluster.startAll();
+  await using ledger = new Ledger(server.writers, dice => open(dice.pick(ports)));
+
+  const expectIntact = async (since: string): Promise<void> => {
+    const goal = ledger.acknowledged.length + server.writesBeforeFault;
+    const describe = () => `no progress after ${since}: ${ledger.lastFailure}`;
+    await until(() => ledger.acknowledged.length >= goal, describe, WAIT_MS);
+    await Promise.all(cluster.members.map(member => member.ready()));
+    const acknowledged = [...ledger.acknowledged];
+    using session = open(portOf(await cluster.active()));
+    const stored = new Set(await session.keys());
+    expect(
+      acknowledged.filter(key => !stored.has(key)),
+      `lost after ${since}`,
+    ).toEqual([]);
+  };
+
+  /** The node keeps its application for some seconds, and its clients keep their connections. */
+  const partition = async (active: Member): Promise<void> => {
+    const sessions = [open(portOf(active)), open(portOf(active))];
+    for (const session of sessions) await session.keys();
+    const [writer, reader] = sessions as [Session, Session];
+    cluster.isolate(active);
+    await pause(200);
+    using late = open(portOf(active));
+    const answered: string[] = [];
+    let isCutOff = true;
+    for (const [what, call] of Object.entries({
+      write: writer.put('cut'),
+      read: reader.keys(),
+      'new connection': late.put('late'),
+    }))
+      call.then(
+        () => isCutOff && answered.push(what),
+        () => {},
+      );
+    await cluster.active(cluster.others(active), WAIT_MS);
+    isCutOff = false;
+    cluster.isolate(null);
+    for (const session of sessions) session[Symbol.dispose]();
+    expect(answered, 'answers of a deposed node').toEqual([]);
+  };
+
+  const faults = { ...PROCESS_FAULTS, 'a partition': partition };
+  await expectIntact('the first start');
+  for (const fault of ORDER) {
+    await faults[fault](await cluster.active(), cluster);
+    await expectIntact(fault);
+  }
+  return ledger.acknowledged.length;
+}
+
 describe('every write that a port of --tcp has acknowledged survives', {
   timeout: 1_800_000,
 }, () => {
   for (const [name, server] of Object.entries(SERVERS))
-    test.runIf(server.isAvailable)(`in ${name}`, async ({ onTestFailed }) => {
-      const [ownPort, ...ports] = (await freePorts(4)) as [number, ...number[]];
-      const portOf = (member: Member): number => ports[cluster.members.indexOf(member)]!;
-      await using cluster: Launchers = await Launchers.create(3, member => ({
-        ...{ dir: dirOf(member), file: null, dataDir: null, command, ready: `${ownPort}` },
-        flags: ['--tcp', `${portOf(member)}:${ownPort}`],
-        env: { KONTIKI_SECRET: 'a-secret-for-the-tests' },
-      }));
-      onTestFailed(() => console.error(cluster.logs));
-      const folder = join(cluster.folder, 'programs');
-      mkdirSync(folder);
-      const { command, open } = await server.prepare(folder, ownPort);
-      await cluster.startAll();
-      await using ledger = new Ledger(server.writers, dice => open(dice.pick(ports)));
-
-      const expectIntact = async (since: string): Promise<void> => {
-        const goal = ledger.acknowledged.length + server.writesBeforeFault;
-        const describe = () => `no progress after ${since}: ${ledger.lastFailure}`;
-        await until(() => ledger.acknowledged.length >= goal, describe, WAIT_MS);
-        await Promise.all(cluster.members.map(member => member.ready()));
-        const acknowledged = [...ledger.acknowledged];
-        using session = open(portOf(await cluster.active()));
-        const stored = new Set(await session.keys());
-        expect(
-          acknowledged.filter(key => !stored.has(key)),
-          `lost after ${since}`,
-        ).toEqual([]);
-      };
-
-      /** The node keeps its application for some seconds, and its clients keep their connections. */
-      const partition = async (active: Member): Promise<void> => {
-        const sessions = [open(portOf(active)), open(portOf(active))];
-        for (const session of sessions) await session.keys();
-        const [writer, reader] = sessions as [Session, Session];
-        cluster.isolate(active);
-        await pause(200);
-        using late = open(portOf(active));
-        const answered: string[] = [];
-        let isCutOff = true;
-        for (const [what, call] of Object.entries({
-          write: writer.put('cut'),
-          read: reader.keys(),
-          'new connection': late.put('late'),
-        }))
-          call.then(
-            () => isCutOff && answered.push(what),
-            () => {},
-          );
-        await cluster.active(cluster.others(active), WAIT_MS);
-        isCutOff = false;
-        cluster.isolate(null);
-        for (const session of sessions) session[Symbol.dispose]();
-        expect(answered, 'answers of a deposed node').toEqual([]);
-      };
-
-      const faults = { ...PROCESS_FAULTS, 'a partition': partition };
-      await expectIntact('the first start');
-      for (const fault of ORDER) {
-        await faults[fault](await cluster.active(), cluster);
-        await expectIntact(fault);
-      }
+    test.runIf(server.isAvailable)(`in ${name}`, async () => {
       console.log(
-        `${name}: ${ledger.acknowledged.length} acknowledged writes through ${ORDER.length} faults`,
+        `${name}: ${await keepLedger(server)} acknowledged writes through ${ORDER.length} faults`,
       );
     });
+
+  test.runIf(SERVERS['Redis']!.isAvailable)('but not without the gate', async () => {
+    const NODE_OPTIONS = `--import ${join(import.meta.dirname, '../without-gate.mjs')}`;
+    await expect(keepLedger(SERVERS['Redis']!, { NODE_OPTIONS })).rejects.toThrow(
+      'answers of a deposed node',
+    );
+  });
 });

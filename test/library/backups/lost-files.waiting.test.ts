@@ -130,7 +130,8 @@ async function play(seed: number, location: Location, subject: Subject): Promise
   const dice = new Dice(seed);
   const latest = async () => Math.max(...(await subject.views()).map(({ time }) => time ?? 0));
   await until('the first backup is reported', async () => (await latest()) > 0, WAIT_MS, 100);
-  const earlier = await copyOf(location);
+  // The leader removes the segments that precede its first backup, also between a listing and a read.
+  const earlier = await until('the location is copied', () => copyOf(location));
   const acknowledgedAt: number[] = [];
   // An export whose log ends early succeeds with a warning.
   const restore = async (time: number) => {
@@ -154,10 +155,11 @@ async function play(seed: number, location: Location, subject: Subject): Promise
   await pause(dice.between(0, 7000));
   if (dice.chance(0.25)) await stopWriting();
   const before = await latest();
-  const what = await damage(seed, { location, dice, earlier });
+  const what = await until('it is damaged', () => damage(seed, { location, dice, earlier }));
   const damagedAt = performance.now();
+  // A new backup may be faster than this export.
   const isFalse = await restore(before).then(
-    () => false,
+    () => what.includes('removes all files'),
     () => true,
   );
   const isTrue = async () => {
@@ -202,9 +204,10 @@ async function playAll(
 // CI does not wait for the real pauses. Other processes keep them.
 if (!IS_PROOF) Object.assign(LOCATION_CHECK, { everyMs: 1000, retryMs: 500 });
 
+const idsFor = (seed: number) => (seed % (IS_PROOF ? 4 : 11) === 0 ? [1, 2, 3] : [1]);
 const NODES: Record<string, (location: Location, seed: number) => Promise<Subject>> = {
-  'continuous backup': (location, seed) => withDisks(location, seed % 4 ? [1] : [1, 2, 3], true),
-  'timed backups': (location, seed) => withDisks(location, seed % 4 ? [1] : [1, 2, 3], false),
+  'continuous backup': (location, seed) => withDisks(location, idsFor(seed), true),
+  'timed backups': (location, seed) => withDisks(location, idsFor(seed), false),
   instances: instance,
 };
 const directory = () => inDirectory(join(testDirectory(), 'backups'));

@@ -222,7 +222,7 @@ describe('a stop', () => {
     expect(logOf(world, /data is in the cluster/)).toHaveLength(1);
     await world.stop(first);
     const next = await world.serving();
-    await world.until(() => launcher.route?.node === next.id, 200);
+    await world.until(() => launcher.route?.port === next.id, 200);
     expect(timesOf(world, /serves on this node/)).toHaveLength(2);
   });
 });

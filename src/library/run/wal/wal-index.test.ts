@@ -9,7 +9,8 @@ import { readPosition } from './wal-index.ts';
 function indexesOf(pageSize: number, ...statements: string[]): Buffer[] {
   using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-index-'));
   const path = join(folder.path, 'data.db');
-  using db = new (sqlite().DatabaseSync)(path);
+  const db = new (sqlite().DatabaseSync)(path);
+  using _ = { [Symbol.dispose]: () => db.close() };
   db.exec(`PRAGMA page_size = ${pageSize}; PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL`);
   return statements.map(sql => {
     db.exec(sql);

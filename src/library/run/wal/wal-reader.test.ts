@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { sqlite } from '../../sqlite/native.ts';
+import type { Part } from '../state/page-writer.ts';
 import type { Locks } from './lock-guard.ts';
 import { NotInWalMode, WalReader } from './wal-reader.ts';
 
@@ -180,7 +181,8 @@ test('a closed reader has released the file, and reads nothing', async () => {
 test('rule 4: it switches a file to WAL unless that keeps its mode, and an untouched file has no changes', async () => {
   using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-wal-'));
   const path = join(folder.path, 'data.db');
-  using db = new (sqlite().DatabaseSync)(path);
+  const db = new (sqlite().DatabaseSync)(path);
+  using _ = { [Symbol.dispose]: () => db.close() };
   db.exec('PRAGMA synchronous = OFF; CREATE TABLE t (a)');
   const pagesWith = async (pageSize: number, writtenAtMs: number | null, keepsMode: boolean) => {
     const stored = { ...NOTHING, pageSize };
@@ -191,7 +193,9 @@ test('rule 4: it switches a file to WAL unless that keeps its mode, and an untou
       writtenAtMs,
       keepsMode,
     });
-    const parts = await Array.fromAsync(reader.take()).finally(() => reader.close());
+    const parts: Part[] = [];
+    for await (const part of reader.take()) parts.push(part);
+    await reader.close();
     return [parts.flatMap(({ pages }) => pages).length, parts.at(-1)!.size!.pageCount];
   };
   await expect(pagesWith(4096, null, true)).rejects.toThrow(NotInWalMode);

@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../../verify/testing/virtual-clock.ts';
-import { choosing, EMPTY_ROSTER, type Roster, type RosterChange } from '../decisions/roster.ts';
-import { NotMoved, transfer } from './transfer.ts';
+import {
+  choosing,
+  EMPTY_ROSTER,
+  type Roster,
+  type RosterChange,
+} from '../../../src/library/run/decisions/roster.ts';
+import { NotMoved, transfer } from '../../../src/library/run/launcher/transfer.ts';
+import { VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
 
 const RECORD = { release: 'v1', hasBackups: false, proven: 'v1' };
 const FAILURE = { node: 'n2', release: 'v1', exitCode: 1, reason: 'it has crashed', at: 1 };

@@ -188,6 +188,7 @@ export class ModelSite implements Site, DatabaseFile {
     this.#checkIsFree();
     const file = image.length === 0 ? null : { image, isOwn: true };
     Object.assign(this.disk, { file, isBlocked: false, record: { cluster, leftAt: null } });
+    this.reached(stored.batch);
   }
 
   reached(batch: number): void {

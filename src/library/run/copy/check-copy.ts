@@ -17,9 +17,14 @@ export interface Copy {
   onStray(path: Path): Steps;
 }
 
+interface Unchecked {
+  readonly path: Path;
+  readonly item: Item;
+  /** A file with a stamp, whose folder lacks no name. Once the time for the stamps has passed, it is not looked at. */
+  readonly mayTrust: boolean;
+}
+
 interface Findings {
-  /** From this time on, a file with a stamp only has to exist. */
-  readonly trustsFrom: number;
   /** The files without their stamp. */
   readonly doubted: Set<Item>;
   /** The files with several names, each with the one that was checked first. */
@@ -39,8 +44,11 @@ export function* checkCopy(
   onProgress: (share: number) => void,
 ): Steps {
   const trustsFrom = performance.now() + stampsMs;
-  const findings: Findings = { trustsFrom, doubted: new Set(), linked: new Map(), growth: 0 };
-  yield* checkPath(copy, '', copy.tree.at('')!, findings);
+  const findings: Findings = { doubted: new Set(), linked: new Map(), growth: 0 };
+  const rest: Unchecked[] = [{ path: '', item: copy.tree.at('')!, mayTrust: false }];
+  for (let next = rest.pop(); next !== undefined; next = rest.pop())
+    if (!next.mayTrust || performance.now() < trustsFrom)
+      yield* checkPath(copy, next, findings, rest);
   checkRoom(copy.root, findings.growth);
   const total = findings.doubted.values().reduce((sum, item) => sum + sizeOf(item), 0);
   let done = 0;
@@ -54,7 +62,13 @@ export function* checkCopy(
   }
 }
 
-function* checkPath(copy: Copy, path: Path, item: Item, findings: Findings): Steps {
+/** @param rest Gets a folder's contents. */
+function* checkPath(
+  copy: Copy,
+  { path, item }: Unchecked,
+  findings: Findings,
+  rest: Unchecked[],
+): Steps {
   const { root, tree } = copy;
   const { entry } = item;
   yield;
@@ -69,8 +83,7 @@ function* checkPath(copy: Copy, path: Path, item: Item, findings: Findings): Ste
   for (const [child, one] of children) {
     const isPlain = one.entry.kind === 'file' && one.entry.paths.length === 1;
     const mayTrust = missing === 0 && isPlain && one.changedNs !== null;
-    if (!mayTrust || performance.now() < findings.trustsFrom)
-      yield* checkPath(copy, child, one, findings);
+    rest.push({ path: child, item: one, mayTrust });
   }
 }
 

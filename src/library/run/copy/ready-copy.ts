@@ -7,7 +7,7 @@ import type { Entry, FileEntry, Path } from '../../sqlite/import-export/folder-e
 import { LAST_NUMBER, ROWS_MAX, type RowKey } from '../../sqlite/import-export/page-tables.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { checkCopy } from './check-copy.ts';
-import { removeAt, unlessGone } from './disk.ts';
+import { removeAt, statAt, unlessGone } from './disk.ts';
 import { everyTenSeconds, paced, type Steps } from './steps.ts';
 import { Tree } from './tree.ts';
 import { type News, updateCopy } from './update-copy.ts';
@@ -27,6 +27,8 @@ export class ReadyCopy {
   #mark: Mark | null = null;
   /** How long the next update compares the files' stamps. Null if it checks nothing. */
   #stampsMs: number | null = null;
+  /** The root's time of change after the last update. */
+  #leftChangedNs: bigint | undefined;
 
   constructor(root: string, log: Log) {
     this.root = root;
@@ -59,9 +61,12 @@ export class ReadyCopy {
   /** Afterwards the copy is exact if `current` still has the same batch. Throws NoRoom. */
   async catchUp(current: () => StoredPages): Promise<void> {
     const known = this.#mark;
+    // Someone may have removed the copy or its contents, as to make room.
+    if (this.#rootChangedNs() !== this.#leftChangedNs) this.checkQuickly();
     this.#mark = null;
     this.#mark = await paced(this.#steps(current, known));
     this.#stampsMs = null;
+    this.#leftChangedNs = this.#rootChangedNs();
   }
 
   *#steps(current: () => StoredPages, known: Mark | null): Steps<Mark> {
@@ -83,6 +88,10 @@ export class ReadyCopy {
     const [news, stored] = yield* newsAfter(from, current);
     yield* updateCopy(this, from, news, stored);
     return { batch: stored.batch, generation };
+  }
+
+  #rootChangedNs(): bigint | undefined {
+    return statAt(this.root, '')?.ctimeNs;
   }
 
   #forget(): void {

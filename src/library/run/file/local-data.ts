@@ -144,13 +144,19 @@ export abstract class LocalData {
     }
   }
 
+  /** @param start The beginning of names in the launcher's folder. */
+  protected async removeAllOf(start: string): Promise<void> {
+    for (const path of this.#pathsOf(name => name.startsWith(start)))
+      await paced(removeWhatCan(path));
+  }
+
   protected async removeCopy(): Promise<void> {
     await this.copy.remove().catch(error => this.#setCopyAside(error));
   }
 
   /** It may have a file that an operator has put there, so it stays until the next one takes its place. */
   async #setCopyAside(cause: unknown): Promise<void> {
-    await this.#removeUnusable();
+    await this.removeAllOf(UNUSABLE);
     const target = join(this.folder, `${UNUSABLE}${now()}${this.#end}`);
     this.copy.setAside(target);
     this.log(
@@ -160,13 +166,8 @@ export abstract class LocalData {
   }
 
   async #removeCopies(): Promise<void> {
-    await this.#removeUnusable();
+    await this.removeAllOf(UNUSABLE);
     await this.removeCopy();
-  }
-
-  async #removeUnusable(): Promise<void> {
-    for (const path of this.#pathsOf(name => name.startsWith(UNUSABLE)))
-      await paced(removeWhatCan(path));
   }
 
   #pathsOf(isWanted: (name: string) => boolean): string[] {

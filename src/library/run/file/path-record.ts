@@ -36,6 +36,8 @@ const FORMAT = 1;
 const AHEAD_MS = 5000;
 const CHECK_MS = 1000;
 const BATCH_DIGITS = 16;
+/** It follows the digits from the start of an application until its first batch. */
+const STARTING = 's';
 
 /** Another launcher holds the lock. */
 export class PathInUse extends Error {}
@@ -95,11 +97,18 @@ export class PathRecord {
   }
 
   set batch(batch: number) {
-    try {
-      fs.writeSync(this.#batchFile, String(batch).padStart(BATCH_DIGITS, '0'), 0);
-    } catch {
-      // The batch is replicated, so a full disk is no reason to fail it.
-    }
+    this.#writeBatchFile(`${String(batch).padStart(BATCH_DIGITS, '0')} `, 0);
+  }
+
+  /** Whether an application has started on the data since that batch. */
+  get hasStarted(): boolean {
+    const flag = Buffer.alloc(1);
+    fs.readSync(this.#batchFile, flag, 0, 1, BATCH_DIGITS);
+    return flag.toString('latin1') === STARTING;
+  }
+
+  markStart(): void {
+    this.#writeBatchFile(STARTING, BATCH_DIGITS);
   }
 
   get recorded(): Recorded {
@@ -131,6 +140,14 @@ export class PathRecord {
     clearInterval(this.#timer);
     fs.closeSync(this.#batchFile);
     this.#lock.close();
+  }
+
+  #writeBatchFile(text: string, at: number): void {
+    try {
+      fs.writeSync(this.#batchFile, text, at);
+    } catch {
+      // The batch is replicated, so a full disk is no reason to fail it.
+    }
   }
 }
 

@@ -67,7 +67,7 @@ export class FolderAttachment implements Attachment {
       onUnreported: path => folder.problems.set('WRITE_UNREPORTED', unreportedText(root, path)),
     });
     this.#timer = setInterval(() => this.#reader.readEvents(), EVENTS_MS);
-    folder.addMadeFolders();
+    folder.beforeStart();
     folder.onCommitted = batch => {
       this.#reader.batch.committed();
       folder.mark = { batch, generation: stored.generation };

@@ -1,7 +1,7 @@
 // Rule 28: reads the patterns of --ignore, and matches paths against them.
 
 import { existsSync } from 'node:fs';
-import { isAbsolute, normalize } from 'node:path';
+import { extname, isAbsolute, normalize } from 'node:path';
 import picomatch from 'picomatch';
 import { invalid } from '../../../core/base/check-options.ts';
 import { databaseOf, sqliteFileOf } from '../../../core/base/journal-names.ts';
@@ -62,7 +62,9 @@ export function insideMatcher(patterns: readonly string[]): Matcher {
   const isIgnored: Matcher = path => {
     const database = databaseOf(path);
     if (database === null) return matches(path);
-    return isIgnored(database) && (sqliteFileOf(path) !== null || matches(path));
+    // A name without an extension is more often a folder, and `audit-journal` beside it the application's data.
+    const isOfSqlite = sqliteFileOf(path) !== null && extname(database) !== '';
+    return isIgnored(database) && (isOfSqlite || matches(path));
   };
   return isIgnored;
 }

@@ -1,5 +1,5 @@
 // Rule 34: the ignored files of this machine. They wait in the ready copy while the application does not run here. A cache among
-// them describes the data of its time, so they return only if the cluster has had no other batch since.
+// them describes the data of its time, so they return only if the cluster has had no other batch since, and no start was taken back.
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -66,7 +66,7 @@ export class IgnoredFiles {
     if (count > 0)
       log(
         'info',
-        `this node's ignored files are older than the cluster's data, so they are now in ${target}`,
+        `this node's ignored files may not match the cluster's data, so they are now in ${target}`,
       );
   }
 

@@ -46,6 +46,8 @@ test.each([
   ['*.log', ['a.log', '.a.log'], ['uploads/a.log']],
   ['**/*.{log,tmp}', ['a.log', 'b/ä.tmp'], ['a.logs']],
   ['cache.db', ['cache.db-wal', 'cache.db-journal'], ['cache.db2']],
+  ['audit', ['audit/a-wal'], ['audit-journal', 'audit-wal']],
+  ['{db,db-wal}', ['db', 'db-wal'], ['db-shm']],
   ['*.db-wal', [], ['a.db-wal', 'a.db']],
   ['*.db-*', ['a.db-old'], ['a.db-wal', 'a.db-shm', 'a.db-journal', 'a.db-mj0A1B2C9D3']],
   ['**/*.{log,wal}', ['db/20270110.log', 'db/LOG.log'], ['db/000004.log', 'a.duckdb.wal']],

@@ -39,8 +39,10 @@ import {
   unrecordedPlaceholder,
 } from './placeholder.ts';
 import { readFolder } from './read-folder.ts';
-import { hasAllOf, hasOnlyOwn } from './same-bytes.ts';
+import { hasAllOf, originOf } from './same-bytes.ts';
 
+/** Rule 36: only the newest folder whose name begins like this is kept. */
+const OF_CRASH = 'found-crash-';
 /** Each attempt reads all entries. */
 const ROOM_RETRY_MS = 30_000;
 /** A placeholder follows the cluster's paths at most this often, because making it delays the log's syncs. */
@@ -61,6 +63,8 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   readonly #ignored: IgnoredFiles;
   /** The empty folders that were at the path of a standby, as from `mkdir -p` in its start script, until the cluster has them. */
   readonly #madeFolders = new Map<Path, FolderEntry>();
+  /** The foreign folder at the path is probably only what a crash has left. */
+  #isOfCrash = false;
   #hashed = { stamp: '', hash: '' };
   #placeholder = { paths: '', keptUntil: 0 };
   #noRoom = { neededBytes: 0, retryAt: 0 };
@@ -94,8 +98,12 @@ export class LocalFolder extends LocalData implements DatabaseFile {
 
   async hasOnlyOwn(stored: StoredPages): Promise<boolean> {
     const { isOwn, isFolder, since = Infinity } = this.record.recorded;
-    if (!isOwn || !isFolder) return false;
-    return paced(hasOnlyOwn(this.layout, stored, { from: since, until: this.record.modifiedMs }));
+    const epoch = { from: since, until: this.record.modifiedMs };
+    const origin =
+      isOwn && isFolder ? await paced(originOf(this.layout, stored, epoch)) : 'unknown';
+    this.#isOfCrash = origin === 'ofEpoch';
+    // Without a batch, those are the files of a first start that has failed.
+    return origin === 'stored' || (this.#isOfCrash && stored.batch === 0);
   }
 
   hasAllOf(stored: StoredPages): Promise<boolean> {
@@ -130,7 +138,11 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     // Its last writes may be in no batch, so the next epoch must not delete this copy.
     const as = writer !== undefined && wanted === 'ready' ? 'found' : wanted;
     const hash = as === 'original' ? (this.#hashed.hash || (await this.hash())).slice(0, 12) : '';
-    const target = as === 'ready' ? copy.root : join(this.folder, `${as}-${hash || now()}`);
+    const isOfCrash = as === 'found' && this.#isOfCrash && writer === undefined;
+    this.#isOfCrash = false;
+    if (isOfCrash) await this.removeAllOf(OF_CRASH);
+    const name = `${isOfCrash ? OF_CRASH : `${as}-`}${hash || now()}`;
+    const target = as === 'ready' ? copy.root : join(this.folder, name);
     const mark = as === 'ready' && this.written !== null ? this.mark : null;
     // After a kill, a cluster of one would adopt whatever a start script then puts at the path.
     if (left !== undefined)
@@ -189,7 +201,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     const { neededBytes, retryAt } = this.#noRoom;
     if (performance.now() < retryAt && lackingBytes(this.copy.root, neededBytes) > 0) return;
     // The local state may still be behind this node's last epoch.
-    const areStale = current().batch > this.record.batch;
+    const areStale = current().batch > this.record.batch || this.record.hasStarted;
     const noRoom = await this.tryToCopy(() => this.#ignored.catchUp(current, areStale));
     const next = noRoom === null ? 0 : performance.now() + ROOM_RETRY_MS;
     this.#noRoom = { neededBytes: noRoom?.neededBytes ?? 0, retryAt: next };
@@ -202,7 +214,8 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     const noRoom = await this.tryToCopy(async () => {
       // A file that someone has taken out of the copy would otherwise be deleted in the cluster too.
       copy.checkQuickly();
-      await this.#ignored.catchUp(() => stored, stored.batch !== this.record.batch);
+      const areStale = stored.batch !== this.record.batch || this.record.hasStarted;
+      await this.#ignored.catchUp(() => stored, areStale);
       stored.checkIsCurrent();
       await this.#free();
       this.record.batch = stored.batch;
@@ -219,8 +232,10 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   }
 
   /** Call it once the folder is watched, and before the application starts. */
-  addMadeFolders(): void {
+  beforeStart(): void {
     const { path } = this;
+    // A start that fails is taken back, so its ignored files describe data that the cluster never has.
+    this.record.markStart();
     for (const [one, entry] of this.#madeFolders)
       if (statAt(path, one) === null && statAt(path, parentOf(one))?.isDirectory())
         Array.from(makeFolder(path, entry));

@@ -26,23 +26,24 @@ export function* hasAllOf(root: string, stored: StoredPages): Steps<boolean> {
 }
 
 /**
- * Whether each file and link of the folder is the cluster's, or was last written during the epoch. The cluster may have
- * changed since, so only the times can show the second.
+ * `stored`: each file and link of the folder is the cluster's. `ofEpoch`: the others were last written during the epoch, as far as
+ * their times show. A copy with `cp -a` from that same epoch looks alike.
  */
-export function* hasOnlyOwn(
-  layout: Layout,
-  stored: StoredPages,
-  epoch: EpochTimes,
-): Steps<boolean> {
+export type Origin = 'stored' | 'ofEpoch' | 'unknown';
+
+export function* originOf(layout: Layout, stored: StoredPages, epoch: EpochTimes): Steps<Origin> {
   const { path: root, isIgnored } = layout;
   const tree = yield* treeOf(stored);
+  let origin: Origin = 'stored';
   for (const [path, stat] of walk(root, isIgnored)) {
     yield;
-    if (!(stat.isFile() || stat.isSymbolicLink()) || isOfEpoch(root, path, stat, epoch)) continue;
+    if (!stat.isFile() && !stat.isSymbolicLink()) continue;
     const item = tree.at(path);
-    if (item === undefined || !(yield* isStored(root, path, item, stored))) return false;
+    if (item !== undefined && (yield* isStored(root, path, item, stored))) continue;
+    if (!isOfEpoch(root, path, stat, epoch)) return 'unknown';
+    origin = 'ofEpoch';
   }
-  return true;
+  return origin;
 }
 
 /** A copy that keeps the time of its source is born later, and a file that was moved here changes its folder. */

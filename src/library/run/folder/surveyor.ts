@@ -57,10 +57,10 @@ export class Surveyor {
     const { batch, watcher } = this.#parts;
     this.#readInRound.clear();
     const dirty = watcher.takeDirty();
-    yield* this.#examine('', scans ? 'listed' : 'changed');
+    yield* this.#examineAll('', scans ? 'listed' : 'changed');
     for (const [path, change] of dirty)
       if (batch.tree.at(parentOf(path))?.entry.kind === 'folder')
-        yield* this.#examine(path, change);
+        yield* this.#examineAll(path, change);
   }
 
   /** Gives the path to the file with this inode. If the inode was used again instead, all its blocks will differ. */
@@ -117,12 +117,20 @@ export class Surveyor {
     return stat !== null && inodeOf(stat) === inode;
   }
 
-  *#examine(path: Path, why: Change | 'listed'): ReadSteps {
+  /** A folder comes before its contents. Nested generators would overflow the stack in a deep tree. */
+  *#examineAll(path: Path, why: Change | 'listed'): ReadSteps {
+    const rest: Path[] = [];
+    yield* this.#examine(path, why, rest);
+    while (rest.length > 0) yield* this.#examine(rest.pop()!, 'listed', rest);
+  }
+
+  /** @param rest Gets the contents of a folder that must be examined too, the first one last. */
+  *#examine(path: Path, why: Change | 'listed', rest: Path[]): ReadSteps {
     const { root, reserved, files, open, watcher, isIgnored } = this.#parts;
     if (reserved.has(path)) return;
     yield;
     const stat = statAt(root, path);
-    if (stat?.isDirectory()) return yield* this.#examineFolder(path, stat, why);
+    if (stat?.isDirectory()) return this.#examineFolder(path, stat, why, rest);
     if (path === '') throw replacedError(root);
     if (stat === null || isIgnored(path)) return this.unname(path);
     if (stat.isFile()) {
@@ -146,7 +154,7 @@ export class Surveyor {
   }
 
   /** An ignored folder stays as an empty one, because applications expect their folders. */
-  *#examineFolder(path: Path, stat: BigIntStats, why: Change | 'listed'): ReadSteps {
+  #examineFolder(path: Path, stat: BigIntStats, why: Change | 'listed', rest: Path[]): void {
     const { root, batch, watcher, isIgnored } = this.#parts;
     if (isIgnored(parentOf(path))) return this.unname(path);
     if (path.length > DEPTH_MAX && path.split('/').length > DEPTH_MAX)
@@ -166,8 +174,7 @@ export class Surveyor {
       return;
     }
     watcher.watch(path);
-    for (const child of new Set([...listAt(root, path), ...known]))
-      yield* this.#examine(child, 'listed');
+    for (const child of [...new Set([...listAt(root, path), ...known])].reverse()) rest.push(child);
   }
 
   #name(path: Path, entry: Entry): Item {

@@ -194,7 +194,6 @@ export class Epoch {
     await this.#parts.prepare(writer);
     const stored = storedFile(state, writer.pointer, signal);
     await site.file.write(stored, node.cluster);
-    site.file.reached(writer.pointer.batch);
     writer.onBatch = batch => {
       if (!signal.aborted) site.file.reached(batch);
     };

@@ -7,7 +7,7 @@ import type { Pointer } from '../../sqlite/import-export/page-tables.ts';
 import { type FileAction, type FileFacts, fileAction } from '../decisions/found-file.ts';
 import { type Offer, offered, replacing, seeded, withAccess } from '../decisions/roster.ts';
 import { firstData } from '../decisions/succession.ts';
-import type { PageWriter } from '../state/page-writer.ts';
+import { Deposed, type PageWriter } from '../state/page-writer.ts';
 import { otherKindOf, type RunNode, type RunState } from '../state/run-state.ts';
 import type { DatabaseFile, StoredPages } from './site.ts';
 import { storedFile } from './stored-file.ts';
@@ -207,10 +207,13 @@ export class FileKeeper {
     const stored = storedFile(state, writer.pointer);
     const losesNothing = (await file.find()).kind === 'own' || (await file.hasAllOf(stored));
     const kept = losesNothing ? '' : `. The previous data is in ${await file.keep(stored)}`;
-    await writer.write(
-      this.#read(file.path, writer),
-      withAccess(file.access(), roster => roster),
-    );
+    const change = withAccess(file.access(), roster => roster);
+    await writer.write(this.#read(file.path, writer), change).catch((error: unknown) => {
+      if (error instanceof Deposed) throw error;
+      throw new Error(
+        `${file.path} is newer than the node's copy, and stays as it is, but can't be adopted: ${messageOf(error)}`,
+      );
+    });
     await file.move('ready');
     this.#keepIgnored(writer);
     log('info', `${file.path} is newer than the node's copy, and is adopted${kept}`);

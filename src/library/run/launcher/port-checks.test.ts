@@ -23,7 +23,13 @@ function setUp() {
     probed: [] as number[],
     changes: 0,
   };
-  const queue = [1, 2, 3, 4].map(node => ({ node, id: node, token: node, ttlMs: 0, endsAt: 0 }));
+  const queue = [1, 2, 3, 4].map(node => ({
+    node,
+    id: `${node}`,
+    token: node,
+    ttlMs: 0,
+    endsAt: 0,
+  }));
   const members = { list: () => [{ id: 2, address: 'peer:9' }] };
   const node = { id: 1, members, applicationPort: { nameOf: (id: number) => `n${id}` } };
   const change = async (one: RosterChange) => {

@@ -53,7 +53,7 @@ export function roomGuard({ node, state, diskOf }: RoomParts): (bytes: number) =
     if (rows - leastRows <= NEW_ROWS_MAX) return;
     const names = lacking.map(node.applicationPort.nameOf).join(' and ');
     throw new Error(
-      `the data can't grow, because the disk of ${names} has less than ${RESERVE_BYTES / MIB} MiB free, so the writes that no client has seen are taken back. Delete data, or give each node room for four times the data, and 150 MiB more`,
+      `the data can't grow, because the disk of ${names} has less than ${RESERVE_BYTES / MIB} MiB free. Delete data, or give each node room for four times the data, and 150 MiB more`,
     );
   };
 }

@@ -61,7 +61,7 @@ export interface DatabaseFile {
   /** Those that the running epoch has found in a folder. */
   readonly problems?: { readonly all: readonly LocalProblem[] };
   find(): Found | Promise<Found>;
-  /** Rule 36: whether data that find() calls foreign is still that of the launcher's last epoch, with other times. */
+  /** Rule 36: whether data that find() calls foreign is still the launcher's own, with other times. */
   hasOnlyOwn?(stored: StoredPages): Promise<boolean>;
   /** Rule 36: whether the data at the path has all the bytes of `stored`. */
   hasAllOf(stored: StoredPages): Promise<boolean>;

@@ -2,7 +2,8 @@
 
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { walk } from '../../../../src/library/run/copy/disk.ts';
 import { DEPTH_MAX } from '../../../../src/library/run/folder/surveyor.ts';
@@ -58,6 +59,30 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     one.keeper.replacement = { source, resolve() {}, reject() {} };
     await one.serve();
     expect(namesIn(one.path)).toEqual(['page']);
+  });
+
+  test('rule 34: the ignored files of a start that has failed do not return', async () => {
+    await using world = await serving(1);
+    const { one } = world;
+    await one.endEpoch();
+    await one.start();
+    save(one.path, { page: 'migrated', 'cache/page': 'migrated' });
+    await (await one.restart()).serve();
+    expect([textAt(one.path, 'page'), fs.readdirSync(join(one.path, 'cache'))]).toEqual([
+      'old',
+      [],
+    ]);
+  });
+
+  test('rule 35: an idle standby builds its copy again if that was removed', async () => {
+    await using world = await serving(2);
+    for (const name of ['ready', 'ready/jobs']) {
+      await world.two.check();
+      await pause(20);
+      fs.rmSync(join(world.two.own, name), { recursive: true });
+      await world.two.check();
+      expect(textAt(world.two.own, 'ready/jobs/1')).toBe('one');
+    }
   });
 
   test("rule 34: a start script's folder enters once, and the application can delete it", async () => {
@@ -145,32 +170,41 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
   });
 
   const OLD = new Date('2020-01-01');
-  test.each<[string, number, (root: string) => void]>([
-    ['only other times', 0, () => {}],
-    ['an edited file', 1, root => save(root, { page: 'mine' })],
-    ['a file that was moved in', 1, root => fs.renameSync(`${root}-saved`, join(root, 'page'))],
+  test.each<[string, string[], (root: string) => void]>([
+    ["the cluster's bytes", [], root => save(root, { page: 'newer' })],
+    ['only other times', ['found-crash'], () => {}],
+    ['an edited file', ['found', 'found'], root => save(root, { page: 'mine' })],
+    [
+      'a file that was moved in',
+      ['found', 'found'],
+      root => fs.renameSync(`${root}-saved`, join(root, 'page')),
+    ],
     [
       'a file that was restored with its time',
-      1,
+      ['found', 'found'],
       root => [save(root, { 'jobs/1': 'two' }), fs.utimesSync(join(root, 'jobs/1'), OLD, OLD)],
     ],
-  ])('rule 36: after a crash, a folder with %s leaves %i copies', async (_, copies, change) => {
+  ])('rule 36: two crashes with %s leave %j', async (_, copies, change) => {
     await using world = await serving(2);
-    const { one, two, gate } = world;
-    await new Promise(resolve => setTimeout(resolve, 20));
-    save(one.path, { page: 'new' });
-    fs.writeFileSync(`${one.path}-saved`, 'saved');
-    await gate.pass();
-    await one.close();
-    one.age();
-    const next = await two.serve();
-    save(two.path, { page: 'newer' });
-    await next.pass();
-    changeTimes(one.path);
-    change(one.path);
-    await (await one.restart()).check();
-    expect(one.ownNames(/^found/)).toHaveLength(copies);
-    expect(textAt(one.own, 'ready/page')).toBe('newer');
+    const { one, two } = world;
+    for (let gate = world.gate, crashes = 0; crashes < 2; crashes++) {
+      await pause(20);
+      save(one.path, { page: 'new' });
+      fs.writeFileSync(`${one.path}-saved`, 'saved');
+      await gate.pass();
+      await one.close();
+      one.age();
+      const next = await two.serve();
+      save(two.path, { page: 'newer' });
+      await next.pass();
+      await two.endEpoch();
+      changeTimes(one.path);
+      change(one.path);
+      gate = await (await one.restart()).serve();
+      expect(textAt(one.path, 'page')).toBe('newer');
+    }
+    const names = one.folder.foundFiles().map(path => basename(path).replace(/-\d.*/, ''));
+    expect(names).toEqual(copies);
   });
 
   test.each([1, 2])('rule 37: with %i members, no kill deletes the last writes', async size => {

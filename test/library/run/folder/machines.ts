@@ -57,7 +57,6 @@ export class Machine {
     const writer = await this.#node.claim();
     await this.keeper.prepare(writer);
     await folder.write(this.#node.current(), 1);
-    folder.reached(writer.pointer.batch);
     writer.onBatch = batch => folder.reached(batch);
     const attachment = new FolderAttachment(folder, () => {});
     this.#attachment = attachment;

@@ -100,7 +100,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
         tests: [
           /^src\/library\/run\/(decisions|launcher|state|wal|proxy)\//,
           /^src\/library\/run\/folder\/(earlier-node|outside-links)\./,
-          /^test\/library\/run\/(rules|ends|reports|transfer|status|seeds|gate-exits|page-writer)\./,
+          /^test\/library\/run\/(rules|run-state|ends|reports|transfer|status|seeds|gate-exits|page-writer)\./,
         ],
       },
     },

@@ -229,3 +229,36 @@ test('a head, its empty lines and trailers have a limit, which applies to each m
   ])
     expect(ours([text], requestOf)).toEqual({ messages: [], isRefused: true });
 });
+
+test('it counts the unread bytes, and says where in a message it is', () => {
+  const reader = new MessageReader('requests');
+  const stateAfter = (text: string, read: () => unknown) => {
+    reader.push(Buffer.from(text));
+    read();
+    return [reader.unreadBytes, reader.hasPartialHead, reader.isAtHead];
+  };
+  const head = () => reader.head();
+  expect([
+    stateAfter('\r\n', head),
+    stateAfter('PUT', head),
+    stateAfter(' / HTTP/1.1\r\n', head),
+  ]).toEqual([
+    [0, false, true],
+    [0, true, true],
+    [0, true, true],
+  ]);
+  expect(stateAfter('\r\n2\r\nab', head)).toEqual([5, false, true]);
+  reader.expectBody('chunked');
+  expect(stateAfter('\r\n0\r\nSum: 1\r\n\r\nGET', () => reader.piece())).toEqual([
+    18,
+    false,
+    false,
+  ]);
+  expect([reader.piece(), reader.unreadBytes, reader.trailers]).toEqual([
+    null,
+    3,
+    [{ name: 'sum', line: 'Sum: 1\r\n' }],
+  ]);
+  reader.expectBody(0);
+  expect([reader.isAtHead, reader.trailers]).toEqual([true, []]);
+});

@@ -37,6 +37,7 @@ export async function oneNode(parent = tmpdir()) {
   let epoch = 0;
   return {
     folder,
+    node,
     state,
     [Symbol.asyncDispose]: close,
     claim: () => PageWriter.claim(state, { cluster: 1, epoch: ++epoch }, NEVER),

@@ -101,7 +101,8 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     const epoch = { from: since, until: this.record.modifiedMs };
     const origin =
       isOwn && isFolder ? await paced(originOf(this.layout, stored, epoch)) : 'unknown';
-    this.#isOfCrash = origin === 'ofEpoch';
+    // Data that is ahead of the cluster may be the only copy of its writes.
+    this.#isOfCrash = origin === 'ofEpoch' && this.record.batch <= stored.batch;
     // Without a batch, those are the files of a first start that has failed.
     return origin === 'stored' || (this.#isOfCrash && stored.batch === 0);
   }

@@ -211,10 +211,13 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     await using world = await serving(size);
     const { one } = world;
     await one.endEpoch();
+    await pause(20);
     save(one.path, { page: 'saved' });
     one.folder.markAhead();
+    one.age();
+    changeTimes(one.path);
     await (await one.restart()).serve();
-    expect(one.ownNames(/^found/).map(name => textAt(one.own, `${name}/page`))).toEqual(['saved']);
+    expect(one.ownNames(/^found-\d/).map(name => textAt(one.own, `${name}/page`))).toEqual(['saved']);
   });
 
   test('rule 37: a cluster of one adopts the last writes, without a copy', async () => {

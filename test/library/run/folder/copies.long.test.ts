@@ -108,6 +108,22 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     expect(namesIn(two.path)).not.toContain('deleted');
   });
 
+  // These bytes are a stored format.
+  test("rule 34: the record of 0.14 names a placeholder whatever its mode, and the time of an epoch's beginning", async () => {
+    await using world = await serving(2);
+    const { one, two } = world;
+    await one.endEpoch();
+    fs.mkdirSync(join(two.path, 'deleted'), { recursive: true });
+    const record = '{"format":1,"cluster":1,"isFolder":true,"placeholder":["","deleted"]}';
+    save(two.own, { 'record.json': record });
+    await (await two.restart()).start();
+    expect(namesIn(two.path)).not.toContain('deleted');
+    expect(textAt(two.own, 'record.json').replace(/\d{13}/, 'TIME')).toBe(
+      '{"format":1,"cluster":1,"isFolder":true,"isOwn":true,"since":TIME}',
+    );
+    expect(textAt(two.own, 'batch')).toBe('0000000000000002s');
+  });
+
   test('rule 35: a copy that fails is built again, and only the last such copy is kept', async () => {
     await using world = await serving(2);
     const { one, two, gate } = world;

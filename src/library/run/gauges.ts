@@ -10,6 +10,9 @@ export function gaugesOf(proxy: ProxyServer, folder: string): Gauges {
     get waiting(): number {
       return proxy.waiting;
     },
+    get unconnected(): string | null {
+      return proxy.unconnected;
+    },
     get freeBytes(): number | null {
       try {
         return freeBytesIn(folder);

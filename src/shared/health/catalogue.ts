@@ -646,6 +646,14 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       "The node can't connect to the client port of another node that runs. While that one is active, this node's requests wait, and it is not ready.",
     advice: "Let the nodes reach each other's --port in your firewall or network policy.",
   },
+  PORT_CLOSED: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning: "The application serves, but the launcher can't connect some of its clients to it.",
+    advice:
+      'Let the application listen on $PORT and on each OWN of --tcp, at 127.0.0.1. On a machine that has only IPv6 beyond loopback, use ::1.',
+  },
   PORT_UNGUARDED: {
     only: 'library',
     severity: 'warning',

@@ -66,6 +66,7 @@ export type ProblemName =
   | 'FOLDER_PATH_STORED'
   | 'LINK_LEAVES_FOLDER'
   | 'PORT_BLOCKED'
+  | 'PORT_CLOSED'
   | 'PORT_UNGUARDED'
   | 'SIZE_MISMATCH'
   | 'JOB_FAILING'

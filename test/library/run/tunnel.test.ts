@@ -4,7 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
-import { describe, expect, test } from 'vitest';
+import { setTimeout as pause } from 'node:timers/promises';
+import { describe, expect, test, vi } from 'vitest';
 import { AddressRanges } from '../../../src/library/run/proxy/proxies.ts';
 import {
   HOST,
@@ -39,6 +40,37 @@ describe.each(['active', 'standby'] as const)('a port of the %s node', entry => 
     const client = connect({ host: HOST, port: nodes[entry].tcpPort, allowHalfOpen: true });
     expect((await buffer(client.end(bytes))).equals(bytes)).toBe(true);
     await expect.poll(() => nodes.local.requests.all.size, POLL).toBe(0);
+  });
+
+  test.each(['the client', 'its node'])('passes a cut by %s on as a reset', async by => {
+    const { application, ...nodes } = await relayed(() => {});
+    const client = raw(nodes[entry].tcpPort, 'half an upload');
+    const [socket] = (await once(application, 'connection')) as [Socket];
+    await once(socket, 'data');
+    const ended = once(socket, 'end');
+    if (by === 'the client') client.socket.resetAndDestroy();
+    else void nodes[entry].proxy.close(0);
+    await expect(ended).rejects.toThrow('ECONNRESET');
+  });
+
+  test('holds a client that has ended its side until the application listens, and says so', async () => {
+    const { application, ownPort, ...nodes } = await relayed(echo);
+    await once(application.close(), 'close');
+    const client = raw(nodes[entry].tcpPort, 'question');
+    client.socket.end();
+    await once(client.socket, 'finish');
+    const now = performance.now.bind(performance);
+    let aheadMs = 0;
+    using _ = vi.spyOn(performance, 'now').mockImplementation(() => now() + aheadMs);
+    const reported = () => {
+      aheadMs += 30;
+      return nodes.active.proxy.unconnected;
+    };
+    await expect.poll(reported, POLL).toContain(`for port ${ownPort} wait`);
+    application.listen(ownPort, HOST);
+    expect([await client.closed, client.received]).toEqual([!RESET, 'question']);
+    aheadMs += 30_000;
+    expect(nodes.active.proxy.unconnected).toBeNull();
   });
 
   test('holds the greeting of a server that speaks first', async () => {
@@ -150,6 +182,17 @@ describe('a standby', () => {
     expect(await raw(other.tcpPort, '').closed).toBe(RESET);
     expect(other.logged).toEqual([expect.stringContaining('the same OWN')]);
   });
+});
+
+test('a standby makes a limited number of connections at a time', async () => {
+  const silent = createServer();
+  const port = await listening(silent);
+  const route = { epoch: 1, key: 'key', host: HOST, port, node: 1, peerHost: HOST };
+  const { proxy, tcpPort } = await proxyFor(route, { ownPort: 1, peerSockets: null });
+  for (let i = 0; i < 40; i++) raw(tcpPort, '');
+  await expect.poll(() => [proxy.counts.requests, proxy.waiting], POLL).toEqual([40, 8]);
+  await pause(50);
+  expect(proxy.waiting).toBe(8);
 });
 
 describe('the port for HTTP', () => {

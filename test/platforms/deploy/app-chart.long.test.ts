@@ -87,7 +87,11 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
       KONTIKI_BACKUP: 's3://backups/live/shop',
       KONTIKI_RELEASE: { fieldRef: { fieldPath: "metadata.labels['controller-revision-hash']" } },
     });
-    for (const proxies of ['[10.42.0.0/16, "fd00::5"]', '"10.42.0.0/16, fd00::5"'])
+    for (const proxies of [
+      '[10.42.0.0/16, "fd00::5"]',
+      '"10.42.0.0/16, fd00::5"',
+      '"10.42.0.0/16 fd00::5,"',
+    ])
       expect(variablesOf(`{ run: true, proxies: ${proxies} }`).KONTIKI_PROXIES).toBe(
         '10.42.0.0/16,fd00::5',
       );

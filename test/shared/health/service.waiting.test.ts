@@ -168,6 +168,7 @@ test('every problem is raised here, but for those of mixed-service.proof.test.ts
     'LINK_LEAVES_FOLDER',
     'LINK_ONE_WAY',
     'PORT_BLOCKED',
+    'PORT_CLOSED',
     'PORT_UNGUARDED',
     'RELEASE_FAILED',
     'ROLLOUT_UNFINISHED',

@@ -89,6 +89,7 @@ export class Launcher implements Router {
   readonly failed = this.#failed.promise;
   readonly reporter: Reporter;
   readonly #parts: EpochParts;
+  readonly #gauges: Gauges;
   readonly #servingLog: ServingLog;
   readonly #keeper: FileKeeper;
   readonly #checks: FileChecks;
@@ -144,6 +145,7 @@ export class Launcher implements Router {
         epoch: () => (this.#state.kind === 'running' ? this.#state.epoch : null),
       },
     );
+    this.#gauges = given.gauges;
     this.#servingLog = new ServingLog(node.id, node.applicationPort.nameOf, log);
     this.#chores = new ElectionChores(node);
     const own = { host: given.settings.host, port: given.settings.port };
@@ -206,6 +208,7 @@ export class Launcher implements Router {
       ...localProblem('COPY_NOT_READY', this.#state.kind !== 'running' && this.#checks.unreadyText),
       ...localProblem('APPLICATION_HANGING', epoch?.route ? epoch.hang : null),
       ...localProblem('PORT_BLOCKED', unreached.length > 0 && unreached.join(' ')),
+      ...localProblem('PORT_CLOSED', this.route?.gate && this.#gauges.unconnected),
       ...localProblem('PORT_UNGUARDED', this.route?.gate && this.route.ports?.problem),
     ];
   }

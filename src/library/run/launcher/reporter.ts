@@ -24,6 +24,8 @@ export interface Gauges {
   /** The requests that are held now. */
   readonly waiting: number;
   readonly freeBytes: number | null;
+  /** Says which clients wait in vain for a connection to the application. */
+  readonly unconnected?: string | null;
 }
 
 /** The launcher's present state. */

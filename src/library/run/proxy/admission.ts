@@ -9,11 +9,13 @@ import type { Routed } from './routed.ts';
 export interface HoldLimits {
   readonly count: number;
   readonly ms: number;
+  /** The most that may await their answers at once. By default there is no limit. */
+  readonly windowMax?: number;
 }
 
 /** The number of requests that may await their answers. Without a failed connection, it passes 4,096 after 20 ticks. */
 const WINDOW = { min: 2, growth: 1.5 };
-/** After this time, a held request whose client has ended its side counts as abandoned. */
+/** After this time, a held request that seems abandoned is ended. */
 const ABANDONED_MS = 1000;
 /** A launcher that is dying may still take a connection, and so use up the one repetition. */
 const REPEAT_MS = 1000;
@@ -83,7 +85,7 @@ export class Admission {
     }
     for (const request of [...this.#held]) {
       const waitedMs = now - request.arrivedAt;
-      if (request.client.hasEnded && waitedMs >= ABANDONED_MS) request.abandon();
+      if (request.seemsAbandoned && waitedMs >= ABANDONED_MS) request.abandon();
       else if (waitedMs >= this.#limits.ms || isMisdirected(request, route)) request.refuse();
       else if (route === null && !this.#counted.has(request)) {
         this.#counted.add(request);
@@ -102,7 +104,8 @@ export class Admission {
     if (route === null) return;
     this.#follow(route);
     this.#isReleasing = true;
-    while (this.#held.length > 0 && this.#unanswered.size < this.#window) {
+    const window = Math.min(this.#window, this.#limits.windowMax ?? Infinity);
+    while (this.#held.length > 0 && this.#unanswered.size < window) {
       const request = this.#held.shift()!;
       if (isMisdirected(request, route)) request.refuse();
       else {

@@ -26,6 +26,8 @@ export interface Routed extends OpenRequest {
   readonly routedAt: number;
   /** Whether it waits for a connection to the application or to the active launcher. */
   readonly isConnecting: boolean;
+  /** Whether its client has probably gone. */
+  readonly seemsAbandoned: boolean;
   /** The application's port, for a connection of --tcp. */
   readonly ownPort?: number;
   send(route: Route): void;
@@ -33,7 +35,7 @@ export interface Routed extends OpenRequest {
   takeBack(): void;
   /** Ends it before the application has seen it. */
   refuse(): void;
-  /** Ends it without an answer, because its client has ended its side while it was held. */
+  /** Ends it without an answer, because it seems abandoned while it is held. */
   abandon(): void;
   /** Asks the client to open a new connection for its next request. */
   closeAfterwards?(): void;

@@ -1,17 +1,17 @@
 // Rule 40: one connection at a port of --tcp, on its way to the application or to the active launcher.
 //
 // A standby asks the active launcher with CONNECT, and sends the client's bytes only after its 200, so until then it can try
-// again. The application's bytes come back in chunks. Otherwise a cut would look like the application's own close, which some
-// protocols use as their acknowledgement.
+// again. Between launchers, both directions have chunks, and a cut reaches either end as a reset. Otherwise it would look like an
+// orderly close, which some protocols use as the end of an upload, or as their acknowledgement.
 
 import type { Ticket } from '../launcher/gate.ts';
 import type { Route } from '../launcher/route.ts';
 import type { Client, ClientListener } from './clients.ts';
-import { CLOSE, ownAnswer, TUNNEL_OPENED, tunnelHead } from './headers.ts';
+import { addPiece, CLOSE, lastChunk, ownAnswer, TUNNEL_OPENED, tunnelHead } from './headers.ts';
 import { statusOf } from './heads.ts';
 import { InvalidMessage } from './message-reader.ts';
+import { type Parts, writeParts } from './output.ts';
 import { Relay } from './relay.ts';
-import { RequestBody } from './request-body.ts';
 import type { Origin, Routed, RoutedHost } from './routed.ts';
 import type { Sender } from './sender.ts';
 import type { Upstream, UpstreamListener } from './upstreams.ts';
@@ -28,12 +28,13 @@ export class Tunnel implements Routed, ClientListener, UpstreamListener {
   route: Route | null = null;
   routedAt = 0;
   readonly #sender: Sender;
-  readonly #body: RequestBody;
   readonly #host: RoutedHost;
   #upstream: Upstream | null = null;
   /** Null until the application has taken the connection. */
   #relay: Relay | null = null;
   #ticket: Ticket = 0;
+  /** Whether the end of the client's side was passed on. */
+  #hasSentEnd = false;
 
   constructor(client: Client, ownPort: number, { sender, key }: Origin, host: RoutedHost) {
     this.client = client;
@@ -41,12 +42,16 @@ export class Tunnel implements Routed, ClientListener, UpstreamListener {
     this.ownPort = ownPort;
     this.#sender = sender;
     this.#host = host;
-    this.#body = new RequestBody(client, { framing: 0, expectsContinue: false }, false);
     client.listener = this;
   }
 
   get isConnecting(): boolean {
     return this.#upstream?.isConnected === false;
+  }
+
+  /** A client may end its side and wait for the answer. Another launcher ends its own only when it has given up. */
+  get seemsAbandoned(): boolean {
+    return this.key !== undefined && this.client.hasEnded;
   }
 
   get waitsForClient(): boolean {
@@ -94,8 +99,14 @@ export class Tunnel implements Routed, ClientListener, UpstreamListener {
   clientSent(): void {
     if (this.#relay === null) return;
     const gate = this.route!.gate;
-    // Each message of the client, and the end of its side, may be a request, whose answer needs a new confirmation.
-    if ((this.#body.sendMore() || this.client.hasEnded) && gate) this.#ticket = gate.arrive(true);
+    try {
+      // Each message of the client, and the end of its side, may be a request, whose answer needs a new confirmation.
+      if (this.#sendMore() && gate) this.#ticket = gate.arrive(true);
+    } catch (error) {
+      if (!(error instanceof InvalidMessage)) throw error;
+      return this.client.reset();
+    }
+    if (this.seemsAbandoned && this.client.reader.unreadBytes === 0) this.client.reset();
   }
 
   clientDrained(): void {
@@ -164,9 +175,26 @@ export class Tunnel implements Routed, ClientListener, UpstreamListener {
       flushed: isWhole => (isWhole ? this.#finish() : this.client.reset()),
       refused: () => this.cut(),
     });
-    this.#body.switchProtocol();
-    this.#body.begin(source.socket, '');
+    this.client.reader.expectBody(this.key === undefined ? 'until-close' : 'chunked');
     this.#host.answered(this);
+    this.clientSent();
+  }
+
+  /** Returns whether it has passed on any bytes, or the end. Throws an InvalidMessage. */
+  #sendMore(): boolean {
+    const { client } = this;
+    const target = this.#upstream?.socket;
+    if (target === undefined || target.writableNeedDrain || this.#hasSentEnd) return false;
+    const isToLauncher = this.route!.gate === undefined;
+    const parts: Parts = [];
+    for (let piece = client.reader.piece(); piece !== null; piece = client.reader.piece())
+      addPiece(parts, piece, isToLauncher);
+    this.#hasSentEnd = this.key === undefined ? client.hasEnded : client.reader.isAtHead;
+    if (this.#hasSentEnd && isToLauncher) parts.push(lastChunk([], true));
+    if (parts.length > 0) writeParts(target, parts);
+    if (this.#hasSentEnd && !isToLauncher) target.end();
+    client.adjustFlow();
+    return parts.length > 0 || this.#hasSentEnd;
   }
 
   #finish(): void {
@@ -184,8 +212,11 @@ export class Tunnel implements Routed, ClientListener, UpstreamListener {
   }
 
   #leaveUpstream(): void {
-    if (this.#upstream !== null) this.#host.upstreams.release(this.#upstream, false);
+    const upstream = this.#upstream;
+    if (upstream === null) return;
     this.#upstream = null;
-    this.#body.stop();
+    const { socket, destination, isConnected } = upstream;
+    if (destination.isApplication && isConnected && socket.writable) socket.resetAndDestroy();
+    this.#host.upstreams.release(upstream, false);
   }
 }

@@ -7,14 +7,25 @@ const LOG_EVERY_MS = 60_000;
 const UNCONNECTED_MS = 5000;
 /** A longer pause between two failed connections begins a new failure. */
 const SAME_FAILURE_MS = 1000;
+/** The failure stays in the verdict for this long after the last client has given up. */
+const REPORTED_MS = 30_000;
+const LISTEN_STEP =
+  'Let it listen there at 127.0.0.1, or at ::1 on a machine that has only IPv6 beyond loopback';
 
 export class Warnings {
   readonly #log: Log;
   readonly #dueAt = new Map<string, number>();
   readonly #failures = new Map<number | undefined, { since: number; lastAt: number }>();
+  #unconnected: { readonly text: string; readonly at: number } | null = null;
 
   constructor(log: Log) {
     this.#log = log;
+  }
+
+  /** Null unless clients have lately waited in vain for a connection to the application. */
+  get unconnectedText(): string | null {
+    const last = this.#unconnected;
+    return last !== null && performance.now() - last.at < REPORTED_MS ? last.text : null;
   }
 
   full(max: number): void {
@@ -58,10 +69,9 @@ export class Warnings {
     if (now - since < UNCONNECTED_MS) return;
     const what = ownPort === undefined ? 'requests' : `the clients of --tcp for port ${ownPort}`;
     const reason = error === null ? 'it accepts none, or a firewall drops them' : error.message;
-    this.#warn(
-      `unconnected ${ownPort}`,
-      `${what} wait for a connection to the application: ${reason}. Those of remote clients come from an address of this machine beyond loopback. If it has none of IPv4, let the application listen on ::1`,
-    );
+    const text = `${what} wait for a connection to the application: ${reason}`;
+    this.#unconnected = { text: `${text[0]!.toUpperCase()}${text.slice(1)}.`, at: now };
+    this.#warn(`unconnected ${ownPort}`, `${text}. ${LISTEN_STEP}`);
   }
 
   #warn(kind: string, text: string): void {

@@ -47,17 +47,12 @@ export class TextReader implements LineReader {
   get gaps(): Gaps {
     const untold = JUDGED.filter(name => !this.#told.has(name));
     return {
-      unread: this.#firstUnread(),
-      unclear: this.#unclear,
+      unread: this.#unread,
+      unclear: this.#unclear ?? this.#claims.unconfirmed,
       lacking: this.#lacking,
       failed: this.#failed,
       untold,
     };
-  }
-
-  #firstUnread(): Gaps['unread'] {
-    const claim = this.#claims.unconfirmed;
-    return this.#unread ?? (claim && { ...claim, text: claim.text.slice(0, UNREAD_SHOWN) });
   }
 
   get examples(): readonly Example[] {
@@ -69,27 +64,21 @@ export class TextReader implements LineReader {
     const parts = this.#pattern === null ? this.#partsOf({ line, text }) : [];
     const fields: Fields =
       this.#pattern?.exec(text)?.groups ?? Object.fromEntries(parts.map(p => [p.field, p.value]));
-    if (this.#isUnclear(fields, parts))
-      this.#unclear ??= { line, text: text.slice(0, UNREAD_SHOWN) };
+    const claim = parts.find(({ field }) => field === 'claim');
+    const shown = { line, text: text.slice(0, UNREAD_SHOWN) };
+    // A vague event may be that of a second leader, even in a line of the first.
+    const isOfAnyone = claim !== undefined && (claim.isEvent || fields['server'] === undefined);
+    if (isOfAnyone || fields['unclear'] !== undefined) this.#unclear ??= shown;
     const hasState = STATE.some(name => fields[name] !== undefined);
     if (fields['server'] === undefined) return hasState ? this.#leaveOut(line, text) : null;
     const isEvent = parts.some(part => part.field === 'role' && part.isEvent);
     const seen = this.#seen(fields, this.#nameOf(fields['server']), { line, text }, isEvent);
-    if (this.#pattern === null) this.#claims.watch(seen, { line, text });
+    this.#claims.watch(seen);
+    if (claim !== undefined)
+      this.#claims.add(seen.server, numberOf(fields['term'] ?? fields['carried'] ?? ''), shown);
     if (!hasState && this.#pattern === null) return null;
     this.#isAnew = false;
     return seen;
-  }
-
-  /** A vague state of a known leader adds nothing. An event may be that of a second leader. */
-  #isUnclear({ unclear, server, term, carried }: Fields, parts: readonly Part[]): boolean {
-    const claim = parts.find(({ field }) => field === 'claim');
-    if (unclear !== undefined || claim?.isEvent === true) return true;
-    if (claim === undefined) return false;
-    return (
-      server === undefined ||
-      !this.#claims.leads(this.#nameOf(server), numberOf(term ?? carried ?? ''))
-    );
   }
 
   /** A server keeps its first spelling, or it would lead beside itself. Lab servers are numbers, counted from 0. */
@@ -102,7 +91,8 @@ export class TextReader implements LineReader {
   #isOfTester({ line, text }: Example): boolean {
     if (NEXT_CLUSTER.test(text)) {
       [this.#isAnew, this.#terms] = [true, new KnownTerms()];
-      [this.#unread, this.#claims] = [this.#firstUnread(), new Claims()];
+      this.#unclear ??= this.#claims.unconfirmed;
+      this.#claims = new Claims();
       this.#logs.forget();
       return true;
     }

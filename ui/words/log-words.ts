@@ -60,7 +60,7 @@ export const EN_LOG: LogWords = {
   unshown: (server, index) =>
     `${server} commits entry ${index}, and no line shows that entry in its log.`,
   unclear: (line, text) =>
-    `Line ${line}: \`${text}\` may be about another server, so that part was left out. Click its words below to say what they mean.`,
+    `Line ${line}: \`${text}\` may be about another server or does not say clearly who leads, so that part was left out. Click its words below to say what they mean.`,
   unled: term => `There are entries of term ${term}, and no line was read that names its leader.`,
 };
 
@@ -103,6 +103,6 @@ export const ZH_LOG: LogWords = {
   failed: (line, text) => `第 ${line} 行显示测试失败：\`${text}\``,
   unshown: (server, index) => `${server} 提交了条目 ${index}，但没有一行给出它日志中的这个条目。`,
   unclear: (line, text) =>
-    `第 ${line} 行的 \`${text}\` 可能说的是另一台服务器，这部分已略过。请点击下面的单词，指明它们的含义。`,
+    `第 ${line} 行的 \`${text}\` 可能说的是另一台服务器，或者没有说清谁是领导者，这部分已略过。请点击下面的单词，指明它们的含义。`,
   unled: term => `日志里有任期 ${term} 的条目，但没有读到该任期的领导者是谁。`,
 };

@@ -2,6 +2,7 @@
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { kindOf, wordsIn } from '../../../ui/engine/lines/corrections.ts';
 import { readText } from '../../../ui/engine/log-file.ts';
 import { isSound } from '../../../ui/engine/verdict.ts';
 
@@ -86,6 +87,11 @@ const SENTENCES = [
   ],
   ...['will become leader after a majority', 'became leader-aware', 'turns to leader for help'],
   ...['msg="became leader" leader=@', '得知 @ 成为 leader', 'leader changed to @', 'lost leader'],
+  ...['elected a leader', 'elected the leader', 'switched to the leader', 'sender role=leader'],
+  ...['[leader] is @', '[Leader] nil', 'role=leader from=@', 'sent to role=leader'],
+  ...['[leader] unknown', '[Leader] -> [Follower]', '[Leader] => [F]', 'state=leader -> candidate'],
+  ...['leaving state Leader', 'exiting state=leader', 'lost role leader', 'giving up role: leader'],
+  ...['role=leader next=follower', 'event=exit role=leader', '[Leader] 退位', 'state Leader ended'],
 ];
 
 const one = <T>(list: readonly T[]) => fc.constantFrom(...list);
@@ -138,6 +144,72 @@ test('two servers that say in any of these formats that they lead one term are r
   await fc.assert(property, { numRuns: 500 });
 });
 
+test('a word that is not known, anywhere in the line, keeps a statement from accusing', async () => {
+  const word = fc.oneof(
+    one(['leaving', 'formerly', 'stepDown', 'deposed=1', 'RESIGNED', '(stale)', '不再', 'früher']),
+    fc.stringMatching(/^[a-z]{1,6}q[a-z]{1,6}$/),
+  );
+  const property = fc.property(style, word, one(['$ &', '& $', '$, &']), (chosen, added, order) => {
+    const said = order.replace('$', chosen.leads).replace('&', added);
+    const lines = [lineOf(chosen, 0, chosen.leads, 1), lineOf(chosen, 1, said, 1)];
+    expect(read(...lines).broken, lines.join('\n')).toBeNull();
+  });
+  await fc.assert(property, { numRuns: 1000 });
+});
+
+const VAGUE = [
+  ...['is_leader=true', 'is_leader=1', 'isLeader: yes', 'status=leader', 'mode: LEADER', 'leading'],
+  ...['gained leadership', 'assumed leadership', 'takes the lead', 'ascended to leader', 'won'],
+  ...[
+    'took over from leader',
+    'leader: 2 votes',
+    'is master',
+    'acts as primary',
+    'leader, no doubt',
+  ],
+  ...['成为领导者', '成为主节点', '当选', 'not leader before, leading now', 'proudly role=leader'],
+  ...['role=candidate gained leadership', 'got votes {isLeader:true}'],
+];
+
+test('no mention of leading that is not understood leaves a log green', async () => {
+  const past = one([[], ['% role=leader log=[] commit=0']]);
+  const future = one([[], ['% role=follower'], ['% role=leader log=[]']]);
+  const order = one(['% $', '$ %']);
+  const property = fc.property(style, one(VAGUE), order, past, future, (chosen, text, at, a, b) => {
+    const around = (...said: string[]): string[] => [
+      ...a.map(line => lineOf(chosen, 1, line, 1)),
+      lineOf(chosen, 0, '% role=leader log=[] commit=0', 2),
+      ...said.map(line => lineOf(chosen, 1, line, 2)),
+      ...b.map(line => lineOf(chosen, 1, line, 3)),
+    ];
+    expect(isSound(read(...around())), around().join('\n')).toBe(true);
+    const lines = around(at.replace('$', text));
+    expect(isSound(read(...lines)), lines.join('\n')).toBe(false);
+  });
+  await fc.assert(property, { numRuns: 1000 });
+});
+
+test.each(VAGUE)('"%s" is settled by a line that says who leads that term', text => {
+  const leads = 'S0 term=1 role=leader log=[] commit=0';
+  expect(isSound(read(`S0 term=1 ${text}`, leads))).toBe(true);
+});
+
+test.each(['[Leader] term 1 -> 2', 'state=Leader term to 2', '[Leader] updates term=2'])(
+  'a deposed leader with "%s" is not accused',
+  text => {
+    const lines = ['S0 became leader term=1', 'S1 became leader term=2', `S0 ${text}`];
+    expect(read(...lines).broken).toBeNull();
+  },
+);
+
+test('a person can say what a vague word means', () => {
+  const line = 'S1 term=1 gained leadership';
+  const kind = kindOf(wordsIn(line));
+  const as = (means: 'leader' | 'nothing') =>
+    readText(`S0 term=1 role=leader log=[] commit=0\n${line}`, [{ kind, word: 4, means }]).finding;
+  expect([as('leader').broken?.line, isSound(as('nothing'))]).toEqual([2, true]);
+});
+
 test.each(['leader=n1', 'leader: A', 'leader=false', 'leader=none', 'leader #0'])(
   'a follower with "%s" is not accused',
   text => expect(read('n1 became leader for term 1', `n2 term=1 ${text}`).broken).toBeNull(),
@@ -150,6 +222,10 @@ test.each([
   ['level=INFO msg="became leader" node=1 term=2', '{"node":2,"msg":"became leader","term":2}'],
 ])('"%s" is read', (...lines) => {
   expect(read(...lines).broken?.text).toMatch(/1 and \w+2 both lead term 2/);
+});
+
+test.each(['EXIT', '[stepDown]', 'leaving:'])('"%s" before the server counts as a word', label => {
+  expect(read('S0 T1 became leader', `${label} S1 term=1 state=leader`).broken).toBeNull();
 });
 
 test('a message before the name of its server may be about another one', () => {
@@ -166,6 +242,14 @@ const COMPLETE = 'n1 term=1 role=leader log=[1:a] commit=1';
 test.each([
   ['n2 term=1 leader=n1', true],
   ['n1 reply from n2 term=1 role=leader', true],
+  ['n2 term=1 is_leader=false', true],
+  ['n2 term=1 is not the leader', true],
+  ['n2 term=1 heartbeat from leader n1', true],
+  ['n2 got AppendEntries {Term:1 LeaderId:1 LeaderCommit:1}', true],
+  ['n2 term=2 [Leader] -> [Follower]', false],
+  ['n1 term=1 role=leader takes a nap', true],
+  ['n1 term=2 gained leadership', false],
+  ['somebody gained leadership', false],
   ['n2 term=1 leader=n2', false],
   ['n2 term=1 Leader: sending heartbeats', false],
   ['n1 reply from n2 term=2 role=leader', false],

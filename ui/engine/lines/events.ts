@@ -1,7 +1,6 @@
 // What a line says in words that its server has done: taken a role, or given its vote.
 
-import { headOf } from './head.ts';
-import { before, type Part, partOf, ROLE, SERVER_WORD, serverKey } from './parts.ts';
+import { before, type Part, partOf, ROLE, SERVER_WORD } from './parts.ts';
 
 const form = (text: string): RegExp => new RegExp(text, 'di');
 const CHANGES = String.raw`\b(?:convert|chang|switch|transit|revert|turn|promot|back)\w*(?: (?:state|role))? (?:in)?to`;
@@ -26,24 +25,6 @@ const OF_ANOTHER = form(
 );
 const RECEIVED = /\b(?:got|gets?|receiv\w+|send\w*)\b[^,;:]*$/i;
 const HOPED = /\b(?:to|can|could|may|might|should|would|until) $/i;
-const CLAIM =
-  /\b(?:is ?(?:the |a )?(?:new )?leader\b(?![ :=?]*false)|leader[=:] ?true|elected\b|won\b|enough votes)|当选/i;
-
-const LEADER_VALUE = /\bleader(?:_?id)?"?[=:] ?"?([\w-]+)/i;
-
-export function soundsLikeLeader(line: string): boolean {
-  if (!/leader|elected|won|enough|当选/i.test(line)) return false;
-  const { from = 0, to = 0, value = '' } = headOf(line).at(-1) ?? {};
-  if (/\bleader\W{0,2}S?$/i.test(line.slice(0, from))) return true;
-  const named = LEADER_VALUE.exec(line.slice(to))?.[1];
-  if (
-    named !== undefined &&
-    (/^(self|me|yes)$/i.test(named) || serverKey(named) === serverKey(value))
-  )
-    return true;
-  const match = CLAIM.exec(line.slice(to));
-  return match !== null && isOwn(match);
-}
 
 /** `text` is a line without its server. */
 export function eventsIn(text: string): Part[] {

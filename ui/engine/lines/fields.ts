@@ -3,9 +3,11 @@
 
 import { eventsIn } from './events.ts';
 import { headOf } from './head.ts';
-import { before, type Field, LIST, type Part, partOf, ROLE } from './parts.ts';
+import { hasOnlyKnownWords } from './known-words.ts';
+import { mentionIn } from './mentions.ts';
+import { before, blankedParts, type Field, LIST, type Part, partOf, ROLE } from './parts.ts';
 import { roleOf } from './roles.ts';
-import { withoutOwnName, withSubjects } from './subject.ts';
+import { isLeader, withoutOwnName, withSubjects } from './subject.ts';
 
 const IS = `"?(?: is| now| to| up to| from| at)* ?[:=[(]? ?["']?`;
 /** Of `0 -> 1` and `from 0 to 1`, the second number counts. */
@@ -76,9 +78,18 @@ export function partsOf(whole: string): Part[] {
   const all = [...events, ...others, ...head, ...terms];
   all.push(...sorted([...logIn(whole, line, role), ...entriesIn(whole, line)]));
   if (terms[0]?.field === 'term') all.push(...sorted(labelledRole(line, head)));
-  return withoutIdleClaim(
+  const parts = withoutIdleClaim(
     all.filter((part, i) => all.findIndex(({ field }) => field === part.field) === i),
   );
+  const lead = parts.find(isLeader);
+  if (lead !== undefined) {
+    if (hasOnlyKnownWords(line.text, [...parts, ...all.filter(isLeader)], lead)) return parts;
+    return parts.map(part => (part === lead ? { ...part, field: 'claim', isEvent: false } : part));
+  }
+  if (parts.some(({ field }) => field === 'claim' || field === 'unclear')) return parts;
+  const logs = parts.filter(({ field }) => field === 'log');
+  const mention = mentionIn(blankedParts(bare.replace(ENTRIES, hidden), logs), server?.value ?? '');
+  return mention === null ? parts : [...parts, mention];
 }
 
 /** A line that has its server's role leaves no doubt about it. Only an event may still be that of another leader. */
@@ -94,9 +105,7 @@ function hidden(text: string): string {
 }
 
 function lineOf(whole: string, head: readonly Part[]): Line {
-  const bare = head
-    .reduce((text, { from, to }) => text.slice(0, from).padEnd(to) + text.slice(to), whole)
-    .replace(ENTRIES, hidden);
+  const bare = blankedParts(whole, head).replace(ENTRIES, hidden);
   const messageAt = MESSAGE.exec(bare)?.index ?? bare.length;
   const text = bare.slice(0, messageAt) + bare.slice(messageAt).replace(STRUCT, hidden);
   return { text, messageAt };

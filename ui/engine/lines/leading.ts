@@ -17,7 +17,7 @@ const LABELS = form(
 const CLAUSE_END = /[,;:.!|()[\]{}，：]| - |\b(?:and|so|then)\b/g;
 /** All words of a clause up to "leader", if the clause has no subject of its own. */
 const WITHOUT_SUBJECT = form(
-  String.raw`^(?:[^\p{L}\p{N}]|在|于|成为|变为|变成|(?:bec[oa]m\w+|am|'m|is|as)(?: now)?(?: an?| the)? new|from ${ROLE}|candidate(?= ?(?:[-=→]|to))|(?:bec[oa]m|convert|chang|switch|transit|promot|turn)(?:e|e?[sd]|ing|ion(?:s|ed|ing)?)?|(?:I|am|m|is|was|has|have|been|now|just|finally|successfully|elected|(?<=(?:bec[oa]m\w+|am|'m|is|now|as|to|elected) )an?|the|as|in|at|for|(?:in)?to|my|its|state|role)\b)*$`,
+  String.raw`^(?:[^\p{L}\p{N}]|在|于|成为|变为|变成|(?:bec[oa]m\w+|am|'m|is|as)(?: now)?(?: an?| the)? new|from ${ROLE}|candidate(?= ?(?:[-=→]|to))|(?:bec[oa]m|convert|chang|switch|transit|promot|turn)(?:e|e?[sd]|ing|ion(?:s|ed|ing)?)?|(?:I|am|m|is|was|has|have|been|now|just|finally|successfully|elected|(?<=(?:bec[oa]m\w+|am|'m|is|now|as) )an?|(?<!(?:to|elected) )the|as|in|at|for|(?:in)?to|my|its|state|role)\b)*$`,
   'iu',
 );
 const FIRST_PERSON = /\b(?:I|my)\b/i;
@@ -45,7 +45,12 @@ const BARE_NAME =
 const STATE_KEY = /\b(?:role|state)(?:"?\s?(?:is|now|[:=])\s?|[ [(])["']?$/i;
 /** Directly before the key, these make it another state than the present one. */
 const NOT_PRESENT =
-  /\b(?:not|if|expect\w*|want\w*|requir\w+|need\w*|target|next|was|until|leader)\W+\w+\W+$/i;
+  /\b(?:not|if|expect\w*|want\w*|requir\w+|need\w*|target|next|was|until|leader|to|for|after|reject\w*)\W+\w+\W+$/i;
+
+/** As in "[leader] S1", which tells who the leader is. */
+const NAME_FOLLOWS = form(
+  String.raw`^\W*(?:is (?:now )?\W?)?(?:${SERVER_WORD} )?(?!T[: ]?\d|term|CI)(?:(?:[a-z]+[-_]?|节点)?\d+|[a-z]|nil|null)\b`,
+);
 
 export interface Mention {
   readonly part: Part;
@@ -61,7 +66,11 @@ export function leadsItself(mention: Mention): boolean {
   const endsValue = ENDS_STATEMENT.test(after) || (before.endsWith('=') && after.startsWith(' '));
   if (STATE_KEY.test(before)) return endsValue && isOwnState(mention);
   // A label, as in "[1][T3][Leader]".
-  return /^ ?[\])}>|]/.test(after);
+  return (
+    /^ ?[\])}>|]/.test(after) &&
+    !NAME_FOLLOWS.test(after) &&
+    !pairNamesAnother(after, mention.server)
+  );
 }
 
 /** As in "became leader in term 2". */
@@ -74,11 +83,7 @@ function isOwnEvent({ before, after, server }: Mention): boolean {
   if (!WITHOUT_SUBJECT.test(clause) || DENIED_LATER.test(later)) return false;
   // A server may quote another one after a colon.
   if (FIRST_PERSON.test(clause) && !/[:"]\W*$/.test(earlier)) return true;
-  if (
-    !OWN_ELECTION.test(earlier) ||
-    namesAnother(later.match(/\w+"?[=:] ?\S+/g)?.join(' ') ?? '', server)
-  )
-    return false;
+  if (!OWN_ELECTION.test(earlier) || pairNamesAnother(later, server)) return false;
   // The clause of "won the election" is empty.
   return OF_ITSELF.test(clause) || clause.trim() === '' || ONLY_FILLERS.test(later);
 }
@@ -88,9 +93,17 @@ function isOwnState({ before, after, server }: Mention): boolean {
   const words = before.replace(VALUES, ' ');
   if (NOT_PRESENT.test(before) || DENIED_LATER.test(after) || namesAnother(words, server))
     return false;
-  const isOther = (name: string): boolean =>
-    shapeOf(name) === shapeOf(server) && serverKey(name) !== serverKey(server);
-  return !words.match(BARE_NAME)?.some(isOther);
+  if (pairNamesAnother(after.split('{')[0]!, server)) return false;
+  return !words.match(BARE_NAME)?.some(name => isAnother(name, server));
+}
+
+/** Whether this is the name of another server of the same cluster. */
+export function isAnother(name: string, server: string): boolean {
+  return shapeOf(name) === shapeOf(server) && serverKey(name) !== serverKey(server);
+}
+
+function pairNamesAnother(text: string, server: string): boolean {
+  return namesAnother(text.match(/\w+"?[=:] ?\S+/g)?.join(' ') ?? '', server);
 }
 
 function namesAnother(text: string, server: string): boolean {

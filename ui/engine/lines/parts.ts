@@ -57,6 +57,14 @@ export function overlap(a: Span, b: Span): boolean {
   return a.from < b.to && b.from < a.to;
 }
 
+/** Spaces keep the rest of the line at its place. */
+export function blankedParts(line: string, parts: readonly Span[]): string {
+  return parts.reduce(
+    (text, { from, to }) => text.slice(0, from).padEnd(to) + text.slice(to),
+    line,
+  );
+}
+
 /** Without what a terminal shows as colours. */
 export function plain(line: string): string {
   return line.replace(/\u001b\[[\d;]*m/g, '').trimEnd();

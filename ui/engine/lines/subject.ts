@@ -52,7 +52,7 @@ export function withSubjects(parts: readonly Part[], text: string, own: Part | u
   });
 }
 
-function isLeader({ field, value }: Part): boolean {
+export function isLeader({ field, value }: Part): boolean {
   return field === 'role' && roleOf(value) === 'leader';
 }
 

@@ -1,5 +1,6 @@
 // The sign-in of an admin port. A command proves a secret with each request, and a browser gets a token from a command.
 // A token ends with the process, so a link also has a key, with which the page gets the next token.
+// Both depend on a secret, and end when the node no longer accepts that.
 
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -19,7 +20,6 @@ import {
 import { secretIn } from './join/secret-variables.ts';
 
 const LIFE_MS = { challenge: 30_000, token: 12 * 3_600_000 };
-type Ticket = keyof typeof LIFE_MS;
 const PAGE = /^\/(\?|$)/;
 
 /**
@@ -41,31 +41,35 @@ export function withSignIn(
   };
   const linkKeyOf = (key: Buffer, expiry: number): string =>
     proofOf(key, `kontiki link ${port} ${expiry}`).toString('hex');
-  /** The time that is left of the link whose key the request proves; 0 without one. */
-  const linkLifeMs = ({ headers }: IncomingMessage): number => {
+  const tokenKind = (key: Buffer): string => `token ${key.toString('hex')}`;
+  /** The secret and the remaining time of the link whose key the request proves; null without one. */
+  const linkOf = ({ headers }: IncomingMessage): { key: Buffer; leftMs: number } | null => {
     const [challenge = '', expiry, proof = ''] = String(headers[LINK_HEADER]).split(' ');
     const leftMs = Number(expiry) - Date.now();
     const proves = (key: Buffer) =>
       isProof(Buffer.from(proof, 'hex'), Buffer.from(linkKeyOf(key, Number(expiry))), challenge);
-    return leftMs > 0 && tickets.isValid('challenge', challenge) && keys().some(proves)
-      ? leftMs
-      : 0;
+    const key = leftMs > 0 && tickets.isValid('challenge', challenge) && keys().find(proves);
+    return key ? { key, leftMs: Math.min(leftMs, LIFE_MS.token) } : null;
   };
   /** Null if the request has no right to a token. A link's key gets no later one. */
   const grantFor = (request: IncomingMessage): object | null => {
     if (hasProof(request)) {
       const expiry = Date.now() + LIFE_MS.token;
-      return { token: tickets.issue('token'), key: `${expiry}.${linkKeyOf(keys()[0]!, expiry)}` };
+      const key = keys()[0]!;
+      const token = tickets.issue(tokenKind(key), LIFE_MS.token);
+      return { token, key: `${expiry}.${linkKeyOf(key, expiry)}` };
     }
-    const leftMs = Math.min(linkLifeMs(request), LIFE_MS.token);
-    return leftMs > 0 ? { token: tickets.issue('token', leftMs) } : null;
+    const link = linkOf(request);
+    return link && { token: tickets.issue(tokenKind(link.key), link.leftMs) };
   };
-  const hasToken = ({ headers }: IncomingMessage): boolean =>
-    tickets.isValid('token', headers.authorization?.replace(/^Bearer /, '') ?? '');
+  const hasToken = ({ headers }: IncomingMessage): boolean => {
+    const token = headers.authorization?.replace(/^Bearer /, '');
+    return token !== undefined && keys().some(key => tickets.isValid(tokenKind(key), token));
+  };
   const refuse = (response: ServerResponse): void => {
     // This restores the files that a command is about to read.
     keys();
-    response.setHeader(CHALLENGE_HEADER, tickets.issue('challenge'));
+    response.setHeader(CHALLENGE_HEADER, tickets.issue('challenge', LIFE_MS.challenge));
     // A command signs in at no other address, such as localhost or a port that is forwarded under another number.
     const flag = `--url http://${ADMIN_HOST}:${port}`;
     const message = `This admin port needs a secret. Run the command with ${flag}, as the node's user on its machine or with the node's KONTIKI_SECRET. For a browser, \`kontiki console ${flag}\` prints a link.`;
@@ -91,12 +95,13 @@ export function withSignIn(
 class Tickets {
   readonly #key = randomBytes(32);
 
-  issue(kind: Ticket, lifeMs: number = LIFE_MS[kind]): string {
+  /** The ticket is valid only for this `kind`, and does not reveal it. */
+  issue(kind: string, lifeMs: number): string {
     const expiry = Math.ceil(performance.now() + lifeMs);
     return `${expiry}.${proofOf(this.#key, `${kind} ${expiry}`).toString('hex')}`;
   }
 
-  isValid(kind: Ticket, ticket: string): boolean {
+  isValid(kind: string, ticket: string): boolean {
     const [expiry, seal = ''] = ticket.split('.');
     if (!(Number(expiry) > performance.now())) return false;
     return isProof(Buffer.from(seal, 'hex'), this.#key, `${kind} ${expiry}`);

@@ -2,17 +2,21 @@
 
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { LINK_HEADER } from '../../../src/core/replica/admin-names.ts';
 import { CHALLENGE_HEADER, PROOF_HEADER } from '../../../src/core/replica/system-admin-proof.ts';
 import { openAdminPort } from '../../../src/library/app/serve/admin-port.ts';
+import { withSignIn } from '../../../src/library/entry/admin-gate.ts';
 import { joinCluster, type KontikiNode } from '../../../src/library/entry/index.ts';
 import type { AnyStateMachine } from '../../../src/library/node/interfaces/state-machine.ts';
 import { runHere } from '../../cli/program.ts';
 import { hasBrowser, shows, useBrowser } from '../../shared/console/browser.ts';
 import { signInAt } from '../../support/admin-port.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { freePorts } from '../../support/process-ports.ts';
 
 const open = useBrowser();
@@ -104,6 +108,39 @@ test("a link's key gets a token with a recent challenge, until the link expires"
   expect(await statusOf('/_api/session', proofFor(challenge))).toBe(401);
   using _ = vi.spyOn(Date, 'now').mockReturnValue(Number(expiry));
   expect(await statusOf('/_api/token', proofFor(challenge))).toBe(401);
+});
+
+test('tokens and links end when the secret leaves its file', async () => {
+  const file = join(testDirectory(), 'secret');
+  const [first, second] = ['a', 'b'].map(letter => letter.repeat(32));
+  writeFileSync(file, first!);
+  await using server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const gate = withSignIn((_, response) => response.end(), port, { file });
+  server.on('request', gate);
+  const at = `http://127.0.0.1:${port}`;
+  const ask = (path: string, headers = {}) => fetch(`${at}/_api/${path}`, { headers });
+  const { token, key } = await (await ask('token', await signInAt(at))).json();
+  const [expiry, linkKey] = key.split('.');
+  const challenge = (await ask('session')).headers.get(CHALLENGE_HEADER)!;
+  const proof = createHmac('sha256', linkKey).update(challenge).digest('hex');
+  const renew = () => ask('token', { [LINK_HEADER]: `${challenge} ${expiry} ${proof}` });
+  let now = performance.now();
+  using _ = vi.spyOn(performance, 'now').mockImplementation(() => now);
+  const change = (secrets: string) => {
+    writeFileSync(file, secrets);
+    now += 2000;
+  };
+  change(`${second}\n${first}`);
+  const tokens = [token, (await (await renew()).json()).token];
+  const statuses = async () => {
+    const uses = tokens.map(one => ask('session', { authorization: `Bearer ${one}` }));
+    return (await Promise.all([...uses, renew()])).map(({ status }) => status);
+  };
+  expect(await statuses()).toEqual([200, 200, 200]);
+  change(second!);
+  expect(await statuses()).toEqual([401, 401, 401]);
 });
 
 test('a proof expires before a token, and a token gets no other', async () => {

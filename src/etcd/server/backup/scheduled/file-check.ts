@@ -101,11 +101,15 @@ export class BackupFileCheck {
   async #lossOf({ time, revision, member: maker }: LastBackup): Promise<string | null> {
     const { host, member, config } = this.#job;
     const cluster = hexId(member.members.shownId(member.membership.cluster));
-    // A later backup replaces this one, and removes it before the record says so.
-    const file = (await listBackups(host, config.dir)).findLast(
-      one =>
-        one.cluster === cluster && one.revision >= revision && one.time >= time - (time % 1000),
+    const date = time - (time % 1000);
+    const files = (await listBackups(host, config.dir)).filter(
+      one => one.cluster === cluster && one.revision >= revision && one.time >= date,
     );
+    // A later backup replaces this one, and removes it before the record says so. But its command may still move it, so
+    // seeing it is no reason to expect a file.
+    const file =
+      files.find(one => one.time === date && one.revision === revision) ??
+      (this.#isExpected ? files.at(-1) : undefined);
     const stamp = file && (await this.#stamp(file.path));
     if (!stamp)
       return this.#isExpected ? `the backup of ${new Date(time).toISOString()} is missing` : null;

@@ -31,6 +31,8 @@ export interface RestoreCheckHost {
   lineage(): Lineage | undefined;
   /** The date of the newest backup that a leader has made by itself; 0 if there is none. */
   lastBackupAt(): number;
+  /** Whether that date may still be the one that a restored or recovered cluster has inherited. */
+  lacksFirstBackup(): boolean;
   /** Null without continuous backup. */
   uploader(): { abandonChain(): void } | null;
   /** Reports a failure, even when there is no logger. */
@@ -133,10 +135,10 @@ export class RestoreCheck {
   }
 
   /** The uploader may be first to find the location empty, as after a restart. Its new backup must not hide the loss. */
-  foundEmpty(): void {
-    const { own, lineage, lastBackupAt, failed } = this.#host;
-    // After a restore or a fork, the recorded backup may be that of the earlier cluster or history.
-    const isRecordOwn = own().history === undefined && !lineage()?.predecessors.length;
+  foundEmpty(hasOtherHistory: boolean): void {
+    const { own, lacksFirstBackup, lastBackupAt, failed } = this.#host;
+    // The recorded backup may be that of the cluster before a restore, or one that is still there from before a fork.
+    const isRecordOwn = !lacksFirstBackup() && (own().history === undefined || !hasOtherHistory);
     const date = lastBackupAt();
     if (date === 0 || this.#loss.text !== null || !(this.#hasSeen || isRecordOwn)) return;
     failed(`${this.#loss.add(missingText(date))}.`);

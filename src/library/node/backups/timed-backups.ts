@@ -106,6 +106,15 @@ export class TimedBackups {
     return this.#last;
   }
 
+  /** Whether the cluster was restored or recovered, and has not recorded a backup of its own yet. */
+  get lacksFirstBackup(): boolean {
+    this.#lineage ??= this.#host.lineage();
+    if (!this.#lineage?.predecessors.length) return false;
+    return (
+      Number(this.#host.maps.get(LAST_BACKUP.map, BACKED_UP_CLUSTER)) !== this.#lineage.cluster
+    );
+  }
+
   begin(): void {
     if (this.#settings.rehearsal === true) return;
     this.#beganAt = this.#host.clock.now();
@@ -144,21 +153,13 @@ export class TimedBackups {
 
   get #isWanted(): boolean {
     if (this.#host.uploader()?.needsBackup || this.#host.check.needsBackup) return true;
-    if (this.#ownLast === 0 && this.#lacksFirstBackup) return true;
+    if (this.#ownLast === 0 && this.lacksFirstBackup) return true;
     return this.#isScheduled;
   }
 
   get #isScheduled(): boolean {
     const last = this.#last;
     return last === 0 || isBackupDue(last, wallOf(this.#host.clock), this.#dueAfter);
-  }
-
-  get #lacksFirstBackup(): boolean {
-    this.#lineage ??= this.#host.lineage();
-    if (!this.#lineage?.predecessors.length) return false;
-    return (
-      Number(this.#host.maps.get(LAST_BACKUP.map, BACKED_UP_CLUSTER)) !== this.#lineage.cluster
-    );
   }
 
   #checkAfter(ms: number): void {
@@ -196,8 +197,7 @@ export class TimedBackups {
     host.log('info', `saved a backup at index ${backup.index}`);
     // Without the record, the next leader only makes its first backup early.
     await host.record(LAST_BACKUP.key, this.#ownLast).catch(() => {});
-    if (this.#lacksFirstBackup)
-      await host.record(BACKED_UP_CLUSTER, backup.cluster).catch(() => {});
+    if (this.lacksFirstBackup) await host.record(BACKED_UP_CLUSTER, backup.cluster).catch(() => {});
   }
 
   #retry(error: unknown): void {

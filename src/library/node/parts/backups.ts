@@ -57,11 +57,12 @@ export class Backups implements NodePart {
       own: () => new OwnHistory(machine, replica),
       uploader: () => this.#uploader ?? null,
       lastBackupAt: () => this.timed?.lastMadeAt ?? 0,
+      lacksFirstBackup: () => this.timed?.lacksFirstBackup ?? true,
       hasRival: () => !!replica.report().problems?.some(one => one.name === 'TWO_CLUSTERS'),
     };
     const check = new RestoreCheck(host, settings);
     const segmentStored: OnStored = (...stored) => check.segmentStored(...stored);
-    const foundEmpty = () => check.foundEmpty();
+    const foundEmpty = (hasOtherHistory: boolean) => check.foundEmpty(hasOtherHistory);
     this.#restoreCheck = check;
     if (dueTimes) this.timed = new TimedBackups({ ...host, check }, settings, dueTimes);
     if (settings.continuous === true && settings.rehearsal !== true)

@@ -16,6 +16,7 @@ import {
   decodeSegment,
   encodeSegment,
 } from '../../../../src/library/node/backups/log/segment-format.ts';
+import { LAST_BACKUP } from '../../../../src/library/node/formats/last-backup.ts';
 import { sqlite } from '../../../../src/library/sqlite/native.ts';
 import { runHere } from '../../../cli/program.ts';
 import { until } from '../../../support/process-wait.ts';
@@ -24,6 +25,7 @@ import { bank } from '../bank.ts';
 import { BackedUpCluster } from './cluster.ts';
 
 const ROWS = 'SELECT n FROM t ORDER BY rowid';
+const LOSS = expect.stringContaining('has lost data');
 const insert = (n: number) => `INSERT INTO t VALUES (${n})`;
 
 async function started(options = {}, ids = [1]): Promise<BackedUpCluster> {
@@ -43,6 +45,14 @@ async function restored(cluster: BackedUpCluster): Promise<unknown[]> {
 async function exported(cluster: BackedUpCluster): Promise<unknown[]> {
   await cluster.stop();
   return cluster.exported(new Date(), ROWS);
+}
+
+async function alarmsOnEmptied(cluster: BackedUpCluster): Promise<readonly string[]> {
+  await cluster.stop();
+  rmSync(cluster.location, { recursive: true });
+  mkdirSync(cluster.location);
+  await cluster.withBackup(() => cluster.startAll());
+  return cluster.node(1).health().alarms;
 }
 
 describe('continuous backup', { timeout: 120_000 }, () => {
@@ -184,11 +194,35 @@ describe('continuous backup', { timeout: 120_000 }, () => {
 
   test('a node that starts on an emptied location reports the loss beyond its new backup', async () => {
     const cluster = await started();
+    expect(await alarmsOnEmptied(cluster)).toEqual([LOSS]);
+  });
+
+  test('a restored cluster reports an emptied location, but not the restore', async () => {
+    const cluster = await started();
     await cluster.stop();
-    rmSync(cluster.location, { recursive: true });
-    mkdirSync(cluster.location);
-    await cluster.withBackup(() => cluster.startAll());
-    expect(cluster.node(1).health().alarms).toEqual([expect.stringContaining('has lost data')]);
+    await cluster.withBackup(() => restored(cluster));
+    const record = cluster.node(1).map(LAST_BACKUP.map);
+    await until('its backup is recorded', () => record.get('cluster'));
+    expect(cluster.node(1).health().alarms).toBeUndefined();
+    expect(await alarmsOnEmptied(cluster)).toEqual([LOSS]);
+  });
+
+  test('the reported time is exported without a warning, also if a backup is ahead of the log', async () => {
+    const cluster = await started();
+    const before = Date.now();
+    await cluster.write(insert(1));
+    await cluster.restart(1);
+    const reported = () => Math.round(1000 * cluster.node(1).metrics().lastSegmentTime);
+    await until('the write is reported', () => reported() >= before);
+    const time = reported();
+    expect(await cluster.exported(new Date(time), ROWS)).toEqual([1]);
+    expect(cluster.log.join()).not.toContain('before the target');
+    cluster.uploads = 'fail';
+    await cluster.write(insert(2));
+    await cluster.store.save(await cluster.node(1).backup());
+    expect(await cluster.exported(new Date(time), ROWS)).toEqual([1]);
+    await expect(cluster.exported(new Date(time + 1), ROWS)).rejects.toThrow(/ends before/);
+    cluster.uploads = 'work';
   });
 
   test('after a rollback of the disk, the other history is not applied', async () => {
@@ -213,6 +247,7 @@ describe('continuous backup', { timeout: 120_000 }, () => {
     await expect(exported(cluster)).rejects.toThrow(/ambiguous/);
     const rows = await cluster.exported(`${history}@${new Date().toISOString()}`, ROWS);
     expect(rows).toEqual([1, ...Array(20).fill(3), 4]);
+    expect(await alarmsOnEmptied(cluster)).toContainEqual(LOSS);
   });
 
   test('other row counts and another SQLite are reported, and repair() causes a full backup', async () => {

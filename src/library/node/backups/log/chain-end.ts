@@ -17,6 +17,8 @@ export interface Survey {
   readonly end: ChainEnd | string;
   /** The newest points that are stored under the history's id, in whichever chain. */
   readonly points: readonly LogPoint[];
+  /** A backup of another history of this cluster was passed. */
+  readonly hasOtherHistory?: boolean;
 }
 
 export interface SurveyRequest {
@@ -37,8 +39,10 @@ export async function surveyChain(log: StoredLog, request: SurveyRequest): Promi
   let end: ChainEnd | null = null;
   /** False once a backup has been passed that a restore would take, and that the chain does not continue. */
   let mayContinue = chain !== null;
+  let hasOtherHistory = false;
   for await (const one of log.newestBackups()) {
     if (chain === null && lists(lineage, one.cluster)) break;
+    hasOtherHistory ||= one.cluster === own.cluster && !own.hasMade(one);
     if (!own.hasMade(one)) continue;
     const isHere = !isFromElsewhere(one.lineage, lineage);
     if (isHere && one.log?.chain !== chain) mayContinue = false;
@@ -63,7 +67,7 @@ export async function surveyChain(log: StoredLog, request: SurveyRequest): Promi
     chain === null
       ? 'no stored log leads to the present state'
       : 'the newest backup does not belong to the stored log';
-  return { end: end ?? why, points };
+  return { end: end ?? why, points, hasOtherHistory };
 }
 
 async function lastSegments(

@@ -105,8 +105,11 @@ export async function planReplay(target: Target, context: ReplayContext): Promis
       throw isDamage(error) ? await stop(error.text) : error;
     },
   );
-  if (!isFound) {
-    if (path.problem !== null) throw await stop(`in ${backup.log!.chain}, ${path.problem}`);
+  if (!isFound && path.problem !== null)
+    throw await stop(`in ${backup.log!.chain}, ${path.problem}`);
+  // A log that ends at the very time of the target lacks nothing earlier. The nodes report that time as restorable.
+  const endsAtTarget = by === 'time' && timeline.dates.latest === value;
+  if (!isFound && !endsAtTarget) {
     // B3: the log of an idle database ends early too. Only the next backup can show that transactions are missing.
     const hasGap = next !== undefined && (next.log?.changed ?? next.position) > path.end.index;
     if (by === 'position' || hasGap || backup.log === undefined)

@@ -121,10 +121,11 @@ test('tokens and links end when the secret leaves its file', async () => {
   server.on('request', gate);
   const at = `http://127.0.0.1:${port}`;
   const ask = (path: string, headers = {}) => fetch(`${at}/_api/${path}`, { headers });
-  const { token, key } = await (await ask('token', await signInAt(at))).json();
+  const grantIn = (answer: Response) => answer.json() as Promise<{ token: string; key: string }>;
+  const { token, key } = await grantIn(await ask('token', await signInAt(at)));
   const [expiry, linkKey] = key.split('.');
   const challenge = (await ask('session')).headers.get(CHALLENGE_HEADER)!;
-  const proof = createHmac('sha256', linkKey).update(challenge).digest('hex');
+  const proof = createHmac('sha256', linkKey!).update(challenge).digest('hex');
   const renew = () => ask('token', { [LINK_HEADER]: `${challenge} ${expiry} ${proof}` });
   let now = performance.now();
   using _ = vi.spyOn(performance, 'now').mockImplementation(() => now);
@@ -133,7 +134,7 @@ test('tokens and links end when the secret leaves its file', async () => {
     now += 2000;
   };
   change(`${second}\n${first}`);
-  const tokens = [token, (await (await renew()).json()).token];
+  const tokens = [token, (await grantIn(await renew())).token];
   const statuses = async () => {
     const uses = tokens.map(one => ask('session', { authorization: `Bearer ${one}` }));
     return (await Promise.all([...uses, renew()])).map(({ status }) => status);

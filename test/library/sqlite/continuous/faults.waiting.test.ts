@@ -52,7 +52,7 @@ async function alarmsOnEmptied(cluster: BackedUpCluster): Promise<readonly strin
   rmSync(cluster.location, { recursive: true });
   mkdirSync(cluster.location);
   await cluster.withBackup(() => cluster.startAll());
-  return cluster.node(1).health().alarms;
+  return cluster.node(1).health().alarms ?? [];
 }
 
 describe('continuous backup', { timeout: 120_000 }, () => {

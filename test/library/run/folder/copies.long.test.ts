@@ -233,7 +233,9 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     one.age();
     changeTimes(one.path);
     await (await one.restart()).serve();
-    expect(one.ownNames(/^found-\d/).map(name => textAt(one.own, `${name}/page`))).toEqual(['saved']);
+    expect(one.ownNames(/^found-\d/).map(name => textAt(one.own, `${name}/page`))).toEqual([
+      'saved',
+    ]);
   });
 
   test('rule 37: a cluster of one adopts the last writes, without a copy', async () => {

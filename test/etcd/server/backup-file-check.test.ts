@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { LOCATION_CHECK } from '../../../../core/replica/backup-loss.ts';
-import { VirtualClock } from '../../../../verify/testing/virtual-clock.ts';
-import { hexId } from '../../config/identity.ts';
-import { backupFileName } from '../backup-dir.ts';
-import { BackupFileCheck } from './file-check.ts';
-import type { BackupJob } from './make-backup.ts';
+import { LOCATION_CHECK } from '../../../src/core/replica/backup-loss.ts';
+import { backupFileName } from '../../../src/etcd/server/backup/backup-dir.ts';
+import { BackupFileCheck } from '../../../src/etcd/server/backup/scheduled/file-check.ts';
+import type { BackupJob } from '../../../src/etcd/server/backup/scheduled/make-backup.ts';
+import { hexId } from '../../../src/etcd/server/config/identity.ts';
+import { VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
 
 const LAST = { member: 1, time: 60_500, revision: 5 };
 const nameAt = (time: number) => backupFileName({ time, cluster: hexId(7), revision: 5 });

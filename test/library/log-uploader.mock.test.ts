@@ -219,3 +219,15 @@ test('a new leader lists only the last segments', async () => {
   expect(node.segments().length).toBeGreaterThan(35);
   expect(node.listed.length).toBeLessThan(6);
 });
+
+test('a loss that is reported twice does not end the wait for the full backup', async () => {
+  const node = await leader();
+  const abandoned = node.segments();
+  // The name of the next chain has the index at which it begins.
+  node.write();
+  node.uploader.abandonChain();
+  await node.clock.advance(4000);
+  expect(node.segments()).not.toBe(abandoned);
+  node.uploader.abandonChain();
+  await node.expectNewBackup();
+});

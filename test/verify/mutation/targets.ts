@@ -88,7 +88,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   run: {
     sampleSize: 150,
-    shareMin: 0.4,
+    shareMin: 0.7,
     passesMs: [300, 3000],
     parts: {
       // Without the code that ends processes, removes files or opens sockets, whose mutants could do harm.

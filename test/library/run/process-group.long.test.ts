@@ -133,3 +133,28 @@ test.runIf(hasNamespaces)(
     ]);
   },
 );
+
+test.runIf(HAS_PROCESS_LIST)(
+  'rule 11: the command ends with a launcher that dies before its watchdog has got the group',
+  { timeout: 60_000 },
+  async () => {
+    const source = join(import.meta.dirname, '../../../src/library/run/process/process-group.ts');
+    const launcher = `import children from 'node:child_process';
+      import { writeSync } from 'node:fs';
+      import { syncBuiltinESMExports } from 'node:module';
+      const { spawn } = children;
+      children.spawn = (program, ...rest) => {
+        const child = spawn(program, ...rest);
+        if (program !== 'sleep') return child;
+        writeSync(1, String(child.pid));
+        process.kill(process.pid, 'SIGKILL');
+      };
+      syncBuiltinESMExports();
+      const { ProcessGroup } = await import(${JSON.stringify(source)});
+      new ProcessGroup(['sleep', '30'], process.env, ${JSON.stringify(join(testDirectory(), 'record'))});`;
+    const { stdout, signal } = spawnSync(process.execPath, ['--input-type=module', '-e', launcher]);
+    const pid = Number(stdout);
+    expect([signal, pid > 0]).toEqual(['SIGKILL', true]);
+    await expect.poll(() => isAlive(pid), { timeout: 15_000 }).toBe(false);
+  },
+);

@@ -21,9 +21,9 @@ const KILL_MS = 5000;
 const MARK = '_KONTIKI_START';
 /**
  * Reads lists of groups. When its input closes, which the launcher's death does, it kills those of the last list, and then
- * the marked processes that are newer than that list.
+ * the marked processes that are newer than that list. The launcher may die before it has sent the first.
  */
-const WATCHDOG = `read -r groups || exit
+const WATCHDOG = `groups=
 while read -r next; do groups=$next; done
 for id in $groups; do kill -s KILL -- "-$id"; done
 for file in $(grep -ls "$1" /proc/[0-9]*/environ); do id=\${file#/proc/}; kill -s KILL "\${id%/*}"; done

@@ -35,12 +35,16 @@ async function filled(ids = [1, 2, 3]): Promise<FileCluster> {
 }
 
 const balancesOn = (cluster: FileCluster, id: number) =>
-  until(`node ${id} serves`, () =>
-    cluster
-      .node(id)
-      .read(balances)
-      .catch(() => null),
-  );
+  until(`node ${id} serves`, () => cluster.node(id).read(balances), 60_000);
+
+/** Cuts node 3 off once it has the migration in its log, so that node 2 restores the majority first. */
+async function delayCopyOfNode3(cluster: FileCluster): Promise<void> {
+  const migrated = '1 the schema has reached migration 2';
+  await until('node 1 has migrated', () => cluster.log.includes(migrated), 60_000);
+  const committed = cluster.node(1).report().raft.commitIndex;
+  await until('node 3 has the entry', () => cluster.node(3).report().raft.last.index >= committed);
+  cluster.network.cut(1, 3);
+}
 
 describe('a careless release', { timeout: 180_000 }, () => {
   test.each(['finished', 'undone'])(
@@ -56,7 +60,9 @@ describe('a careless release', { timeout: 180_000 }, () => {
         await cluster.stop(id);
         await cluster.start(id);
       }
+      if (end === 'finished') await delayCopyOfNode3(cluster);
       await balancesOn(cluster, 2);
+      cluster.network.healAll();
       await cluster.node(2).session().propose(TRANSFER);
       for (const id of [1, 2, 3]) expect(await balancesOn(cluster, id)).toEqual({ a: 93, b: 107 });
     },

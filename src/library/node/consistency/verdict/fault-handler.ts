@@ -10,7 +10,7 @@ import type { NodeReplica, ServiceControl } from '../../../../core/replica/repli
 import { localProblem } from '../../../../shared/health/problems.ts';
 import { internalCommandData } from '../../formats/envelope.ts';
 import { awaitsRepair, isSuspect } from '../../tables/comparison-table.ts';
-import { type Fault, type Standing, type StandingFacts, standingOf } from './standing.ts';
+import { type Fault, isNeeded, type Standing, type StandingFacts, standingOf } from './standing.ts';
 import type { Verdict } from './verdict.ts';
 
 export const POLL_MS = 550;
@@ -74,6 +74,9 @@ export class FaultHandler {
   #outvoted: { readonly index: LogIndex; readonly error: KontikiError } | null = null;
   #fetchingSince: number | null = null;
   #nextCopyAt = 0;
+  /** See StandingFacts. It outlasts a copy after which the node stalls again at once. */
+  #wasNeeded = false;
+  #restoredAt = 0;
 
   constructor(parts: FaultHandlerParts) {
     this.#parts = parts;
@@ -97,6 +100,7 @@ export class FaultHandler {
   }
 
   stalled(stall: Stall): void {
+    if (this.#parts.clock.now() - this.#restoredAt > STALL_KNOWN_MS) this.#wasNeeded = false;
     this.#stall = stall;
     this.#setRefusal(stallText(stall.error));
     this.check();
@@ -106,6 +110,7 @@ export class FaultHandler {
   restored(): void {
     const now = this.#parts.clock.now();
     this.#nextCopyAt = now + COPY_PAUSE_FACTOR * (now - (this.#fetchingSince ?? now));
+    this.#restoredAt = now;
     this.#stall = null;
     this.#reset();
   }
@@ -175,6 +180,7 @@ export class FaultHandler {
     const polls = standing.action === this.#last.action ? this.#last.polls + 1 : 1;
     this.#last = { action: standing.action, polls };
     const action = polls >= POLLS_TO_ACT && isCurrent ? standing.action : 'none';
+    if (fault === 'cannotApply' && (action === 'fetch' || isNeeded(facts))) this.#wasNeeded = true;
     const error = action === 'stop' ? this.#stopError() : null;
     if (error !== null) return control.fail(error);
     if (this.#stall !== null && ++this.#polls > 2 * POLLS_TO_ACT) this.#keptRunning.resolve();
@@ -233,7 +239,7 @@ export class FaultHandler {
       fault,
       config: raft.config,
       leader: raft.leader,
-      isFetching: this.#last.action === 'fetch' && this.#last.polls >= POLLS_TO_ACT,
+      wasNeeded: this.#wasNeeded,
       intact: ids(intact),
       stalled: ids(stalled),
     };

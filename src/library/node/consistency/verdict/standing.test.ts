@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Fault, standingOf } from './standing.ts';
+import { type Fault, isNeeded, standingOf } from './standing.ts';
 
 const config = { voters: [1, 2, 3], outgoing: [] };
 
@@ -36,8 +36,22 @@ test('a joint configuration needs both majorities', () => {
   expect(standingOf({ ...facts, config: { ...config, outgoing: [1, 2] } }).action).toBe('none');
 });
 
-test('a node finishes its copy, although a faster one has restored the majority', () => {
-  const facts = { id: 1, leader: 2, config, isFetching: true, intact: [2, 3], stalled: [] };
+test('a node that was needed gets its copy, although a faster one has restored the majority', () => {
+  const facts = { id: 1, leader: 2, config, wasNeeded: true, intact: [2, 3], stalled: [] };
   expect(standingOf({ ...facts, fault: 'cannotApply' }).action).toBe('fetch');
   expect(standingOf({ ...facts, fault: 'outdated' }).action).toBe('stop');
 });
+
+test.each<[number[], number[], number[], boolean]>([
+  [[1, 2, 3], [], [], false],
+  [[1, 2, 3], [], [3], true],
+  [[1, 2, 3, 4, 5], [], [3], false],
+  [[1, 2, 3, 4, 5], [], [3, 4], true],
+  [[1, 2, 3, 4, 5], [1, 2, 3], [3], true],
+])(
+  'of %j and %j with %j stalled too, node 1 is needed: %s',
+  (voters, outgoing, stalled, needed) => {
+    const facts = { id: 1, leader: 2, fault: 'cannotApply', intact: [], stalled } as const;
+    expect(isNeeded({ ...facts, config: { voters, outgoing } })).toBe(needed);
+  },
+);

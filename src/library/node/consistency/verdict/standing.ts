@@ -8,7 +8,7 @@
 //                    otherwise                             yes      last resort
 //     resultDiffers  a majority of the voters is intact    no       no             stop
 //                    otherwise                             no       no
-//     cannotApply    it fetches from an intact leader      no       no             fetch
+//     cannotApply    it was needed, the leader is intact   no       no             fetch
 //                    a majority of the voters is intact    no       no             stop
 //                    all other voters have stalled too     no       no             stop
 //                    the leader is intact                  no       no             fetch
@@ -25,8 +25,11 @@ export interface StandingFacts {
   readonly fault: Fault;
   readonly config: Pick<Configuration, 'voters' | 'outgoing'>;
   readonly leader: NodeId;
-  /** The node has decided to fetch. Of two stalled nodes, the slower one would otherwise stop in the middle of its copy. */
-  readonly isFetching?: boolean;
+  /**
+   * The quorum has needed this node during its stall. Of two stalled nodes, the slower one would otherwise stop as soon
+   * as the faster one has its copy, and would stall at the same command after each restart.
+   */
+  readonly wasNeeded?: boolean;
   /** Other nodes, by their recent statuses. One that is silent is in neither list. */
   readonly intact: readonly NodeId[];
   readonly stalled: readonly NodeId[];
@@ -46,7 +49,7 @@ export function standingOf({
   fault,
   config,
   leader,
-  isFetching,
+  wasNeeded,
   intact,
   stalled,
 }: StandingFacts): Standing {
@@ -56,7 +59,7 @@ export function standingOf({
   const out = (action: Standing['action']) => ({ serves: false, givesCopies: false, action });
   if (fault === 'stateDiffers') return lastResort;
   if (fault === 'awaitsRepair') return intact.includes(leader) ? out('fetch') : lastResort;
-  if (fault === 'cannotApply' && isFetching && intact.includes(leader)) return out('fetch');
+  if (fault === 'cannotApply' && wasNeeded && intact.includes(leader)) return out('fetch');
   const isIntact = (group: readonly NodeId[]) =>
     group.length === 0 || 2 * group.filter(node => intact.includes(node)).length > group.length;
   if (isIntact(voters) && isIntact(outgoing)) return out('stop');
@@ -64,4 +67,12 @@ export function standingOf({
   if ([...voters, ...outgoing].every(node => node === id || stalled.includes(node)))
     return out('stop');
   return out(fault === 'cannotApply' && intact.includes(leader) ? 'fetch' : 'none');
+}
+
+/** Whether the other voters lack a majority even if all of them are intact that are not known to have stalled. */
+export function isNeeded({ id, config, stalled }: StandingFacts): boolean {
+  const lacksMajority = (group: readonly NodeId[]) =>
+    group.length > 0 &&
+    2 * group.filter(node => node !== id && !stalled.includes(node)).length <= group.length;
+  return lacksMajority(config.voters) || lacksMajority(config.outgoing);
 }

@@ -14,6 +14,16 @@ import { runOnDraft } from './draft.ts';
 type Any = any;
 
 const KEYS = ['a', 'b', 'c', 'd', '2', '1'];
+const SCANS = [
+  'find',
+  'findLast',
+  'filter',
+  'findIndex',
+  'some',
+  'every',
+  'map',
+  'forEach',
+] as const;
 
 function create(r: Dice, depth: number): Any {
   const some = () => Array.from({ length: r.between(0, 3) }, () => create(r, depth - 1));
@@ -66,6 +76,17 @@ function step(state: Any, r: Dice): unknown {
       () => at.push({ moved: [at.shift() ?? 0] }),
       () => [at.push(value), at.indexOf(value), at.includes(first()), at.at(-1) === value],
       () => at.filter((_: Any, n: number) => n !== i).concat(at),
+      () => {
+        // The callback and the caller change the elements that they get.
+        const change = (inner: Any) => !isLeaf(inner) && textOf(step(inner, r) ?? null);
+        const visit = (inner: Any, n: number, all: Any) =>
+          [change(inner), all[n] === inner && all === at && n >= i][1];
+        const result = (at as Any)[r.pick(SCANS)](visit);
+        return [
+          [result ?? 0].flat().map(inner => change(inner ?? 0)),
+          at.some((inner: Any) => inner === first()),
+        ];
+      },
     ])();
   if (at instanceof Map)
     return r.pick<() => unknown>([

@@ -95,6 +95,7 @@ class Draft implements ViewHost {
   readonly #created: object[] = [];
   readonly #overlays: Overlay<unknown>[] = [];
   readonly #undos: (() => void)[] = [];
+  readonly #objectHandler = new ObjectHandler(this);
 
   constructor(isGuarded: boolean) {
     this.isGuarded = isGuarded;
@@ -165,7 +166,7 @@ class Draft implements ViewHost {
     const prototype: unknown = Object.getPrototypeOf(value);
     if (prototype === Object.prototype || prototype === null)
       return Object.isExtensible(value)
-        ? new Proxy(value as Fields, new ObjectHandler(this))
+        ? new Proxy(value as Fields, this.#objectHandler)
         : this.#frozenCopy(value, Object.create(prototype));
     if (prototype === Array.prototype)
       return Object.isExtensible(value)

@@ -1,5 +1,6 @@
 // The proxies through which a command sees the objects, arrays, maps and sets of its state.
 
+import { scanOf } from './array-scans.ts';
 import type { Lifetime } from './kept-views.ts';
 import { type Keyed, Overlay } from './overlay.ts';
 
@@ -49,23 +50,25 @@ abstract class Handler {
   }
 }
 
+/** One handler serves all objects of a command, because most of them are only read. */
 export class ObjectHandler extends Handler implements ProxyHandler<Fields> {
-  #overlay: Overlay<Key> | null = null;
+  #overlays: Map<Fields, Overlay<Key>> | null = null;
 
   get(target: Fields, key: Key): unknown {
     if (key === TARGET) return target;
     if (key === HOST) return this.host;
-    const overlay = this.#overlay;
-    if (overlay === null) return this.host.view(target[key]);
+    const overlay = this.#overlays?.get(target);
+    if (overlay === undefined) return this.host.view(target[key]);
     return overlay.has(key)
       ? this.host.view(overlay.get(key))
       : Object.getPrototypeOf(target)?.[key];
   }
 
   has(target: Fields, key: Key): boolean {
-    if (this.#overlay === null) return key in target;
+    const overlay = this.#overlays?.get(target);
+    if (overlay === undefined) return key in target;
     const prototype: object | null = Object.getPrototypeOf(target);
-    return this.#overlay.has(key) || (prototype !== null && key in prototype);
+    return overlay.has(key) || (prototype !== null && key in prototype);
   }
 
   set(target: Fields, key: Key, value: unknown): boolean {
@@ -80,18 +83,20 @@ export class ObjectHandler extends Handler implements ProxyHandler<Fields> {
   }
 
   ownKeys(target: Fields): Key[] {
-    if (this.#overlay === null) return Reflect.ownKeys(target);
+    const overlay = this.#overlays?.get(target);
+    if (overlay === undefined) return Reflect.ownKeys(target);
     // An object lists its integer keys first.
-    return Reflect.ownKeys(Object.fromEntries(this.#overlay.keys().map(key => [key, 0])));
+    return Reflect.ownKeys(Object.fromEntries(overlay.keys().map(key => [key, 0])));
   }
 
   getOwnPropertyDescriptor(target: Fields, key: Key): PropertyDescriptor | undefined {
-    if (!(this.#overlay?.has(key) ?? Object.hasOwn(target, key))) return undefined;
+    if (!(this.#overlays?.get(target)?.has(key) ?? Object.hasOwn(target, key))) return undefined;
     return { value: this.get(target, key), writable: true, enumerable: true, configurable: true };
   }
 
   #overlayOf(target: Fields): Overlay<Key> {
-    if (this.#overlay !== null) return this.#overlay;
+    const known = this.#overlays?.get(target);
+    if (known !== undefined) return known;
     const base: Keyed<Key> = {
       has: key => Object.hasOwn(target, key),
       get: key => target[key],
@@ -99,9 +104,10 @@ export class ObjectHandler extends Handler implements ProxyHandler<Fields> {
       delete: key => void delete target[key],
       keys: () => Reflect.ownKeys(target),
     };
-    this.#overlay = new Overlay(base, this.host, isWrittenInPlace(this.host, target));
-    this.host.onCommit(this.#overlay);
-    return this.#overlay;
+    const overlay = new Overlay(base, this.host, isWrittenInPlace(this.host, target));
+    (this.#overlays ??= new Map()).set(target, overlay);
+    this.host.onCommit(overlay);
+    return overlay;
   }
 }
 
@@ -111,9 +117,8 @@ export class ArrayHandler extends Handler implements ProxyHandler<unknown[]> {
     if (key === TARGET) return target;
     if (key === HOST) return this.host;
     const value = (target as unknown as Fields)[key];
-    return typeof value === 'function'
-      ? (this.#method(target, key) ?? value)
-      : this.host.view(value);
+    if (typeof value !== 'function') return this.host.view(value);
+    return this.#method(target, key) ?? scanOf(value, target, this.host) ?? value;
   }
 
   set(target: unknown[], key: Key, value: unknown): boolean {

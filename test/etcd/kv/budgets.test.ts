@@ -52,7 +52,7 @@ describe('With 25 keys', () => {
 
   test.each<[string, (machine: KvMachine) => object, number[]]>([
     ['a range', kv => kv.startRange(ALL), [26, 7, 2, 1]],
-    ['a range of the past', kv => kv.startRange({ ...ALL, revision: 9, limit: 1 }), [26, 7, 2, 1]],
+    ['a range of the past', kv => kv.startRange({ ...ALL, revision: 9, limit: 1 }), [27, 7, 2, 2]],
     ['a count', kv => kv.startRange({ ...ALL, countOnly: true }), [2, 2, 2, 2]],
     [
       'a page',

@@ -9,6 +9,7 @@ import type { RangeResult } from '../../api/results.ts';
 import { readKey } from '../../api/stored-key-value.ts';
 import { MemoryBackend } from '../backend/memory.ts';
 import { successor } from '../bytes.ts';
+import { runSlice } from '../job.ts';
 import { KvMachine } from '../kv-machine.ts';
 import type { RangeJob } from './range.ts';
 import { BLOCK_BYTES_MAX, RangeCache } from './range-cache.ts';
@@ -119,8 +120,9 @@ test('a later page of a list is cached while other keys change', () => {
   readsOf(machine, ALL);
   const { revision } = machine.store;
   apply(machine, put('other'));
+  // The one scan is that of the later changes, for the count.
   expect(readsOf(machine, { ...ALL, key: bytes(keyOf(100)), limit: 100, revision })).toEqual([
-    0, 0,
+    1, 0,
   ]);
 });
 
@@ -221,4 +223,37 @@ test('a scan that fails caches nothing beyond what it has read', () => {
   });
   expect(() => job.step(Infinity)).toThrow();
   expect(start(machine, ALL)(Infinity)).toBe(true);
+});
+
+test.each([1, 2, 3])('the count at a past revision equals its keys, seed %i', seed => {
+  const random = seededRandom(seed);
+  const below = (n: number) => Math.floor(random() * n);
+  const machine = filled(KEYS, 'v');
+  const first = machine.store.revision;
+  const anyKey = () => keyOf(below(KEYS + 50));
+  const commands = [
+    () => put(anyKey()),
+    () => remove(anyKey()),
+    () => txn([keyOf(below(100)), 'v'], [keyOf(100 + below(100)), null]),
+    (from = below(KEYS)) => remove(keyOf(from), keyOf(from + below(8))),
+  ];
+  for (let i = 0; i < 200; i++) {
+    apply(machine, commands[below(commands.length)]!());
+    const revision = Math.max(first, machine.store.revision - below(60));
+    const range = request(keyOf(below(100)), ['\0', keyOf(250)][below(2)]!, { revision });
+    const { encodedKvs } = machine.range(range) as RangeResult;
+    const job = machine.startRange({ ...range, limit: 3, countOnly: i % 4 === 0 }) as RangeJob;
+    let result = runSlice(job, 1 + below(20));
+    for (; result === null; result = runSlice(job, 1 + below(20)))
+      if (below(20) === 0) apply(machine, put(anyKey()));
+    expect(result.count).toBe(encodedKvs.length);
+  }
+});
+
+test('the first page of a list of 1,000 keys at a recent revision costs as much as reading 200', () => {
+  const machine = filled(1000, 'v');
+  const { revision } = machine.store;
+  apply(machine, remove(keyOf(500)));
+  const job = machine.startRange({ ...ALL, limit: 10, revision }) as RangeJob;
+  expect(job.step(100) ?? job.step(100)).toMatchObject({ count: 1000, more: true });
 });

@@ -7,7 +7,7 @@
 import * as fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { type FileEntry, locate } from '../../sqlite/import-export/folder-entries.ts';
+import { type FileEntry, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
 import { statAt } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
 import type { Item } from '../copy/tree.ts';
@@ -47,6 +47,18 @@ interface OpenFile {
   askAt: number;
   /** It has changed without an event, so a lease does not rule out the next such change. */
   isPinned: boolean;
+  /** Kept for a file that stays open for long. A stat() by the path takes twice as long. */
+  descriptor: Descriptor | null;
+}
+
+interface Descriptor {
+  readonly file: number;
+  /** The last full check that has passed, and what a stat() without BigInts gave just before it. That one takes half the time. */
+  passed: {
+    readonly trustedNs: bigint;
+    readonly inode: Item['inode'];
+    readonly stat: fs.Stats;
+  } | null;
 }
 
 export interface OpenFilesParts {
@@ -62,8 +74,7 @@ export class OpenFiles {
   quietAtMs = Date.now();
   readonly #parts: OpenFilesParts;
   readonly #files = new Map<Item, OpenFile>();
-  /** Of the files that stay open for long. A stat() by the path takes twice as long. */
-  readonly #descriptors = new Map<Item, number>();
+  #descriptorCount = 0;
   readonly #sweep = { added: 0, at: 0, immediate: undefined as NodeJS.Immediate | undefined };
 
   constructor(parts: OpenFilesParts) {
@@ -117,6 +128,7 @@ export class OpenFiles {
       closedAt: Number.NEGATIVE_INFINITY,
       askAt: 0,
       isPinned: false,
+      descriptor: null,
     });
     this.#sweep.added++;
   }
@@ -151,8 +163,9 @@ export class OpenFiles {
   }
 
   delete(item: Item): void {
+    const open = this.#files.get(item);
     this.#files.delete(item);
-    this.#closeDescriptor(item);
+    if (open !== undefined) this.#closeDescriptor(open);
   }
 
   /** Lets the next batch read those that may have changed. @param checks Otherwise only those of which that is known. */
@@ -218,19 +231,17 @@ export class OpenFiles {
     if (ageMs < SETTLE_MS && ageMs >= 0) return;
     open.askAt = performance.now() + Math.min(Math.abs(ageMs), SWEEP.retryMsMax);
     try {
-      const file =
-        this.#descriptors.get(item) ?? fs.openSync(locate(this.#parts.root, path), OPEN_FLAGS);
-      this.#descriptors.set(item, file);
+      const { file } = (open.descriptor ??= this.#openDescriptor(path));
       const isClosed = this.#hasNoWriter(item, open, file);
       const isSame = isUnchanged(item, open, fs.fstatSync(file, { bigint: true }));
-      if (isSame && !isClosed && this.#descriptors.size <= DESCRIPTORS_MAX) return;
+      if (isSame && !isClosed && this.#descriptorCount <= DESCRIPTORS_MAX) return;
       // A file without a stamp was not read whole.
       if (!isSame || (isClosed && item.changedNs === null)) open.trustedNs = null;
       else if (isClosed) this.#files.delete(item);
     } catch {
       // Any failure counts as open.
     }
-    this.#closeDescriptor(item);
+    this.#closeDescriptor(open);
   }
 
   /** Call it for each check. The files that were only read then leave soon, but after the answer. */
@@ -253,10 +264,18 @@ export class OpenFiles {
     return this.#parts.mayWriteDirectly(inodeOf(stat), changedMs + SETTLE_MS);
   }
 
-  #closeDescriptor(item: Item): void {
-    const file = this.#descriptors.get(item);
-    this.#descriptors.delete(item);
-    if (file !== undefined) fs.closeSync(file);
+  #openDescriptor(path: Path): Descriptor {
+    const file = fs.openSync(locate(this.#parts.root, path), OPEN_FLAGS);
+    this.#descriptorCount++;
+    return { file, passed: null };
+  }
+
+  #closeDescriptor(open: OpenFile): void {
+    const { descriptor } = open;
+    if (descriptor === null) return;
+    open.descriptor = null;
+    this.#descriptorCount--;
+    fs.closeSync(descriptor.file);
   }
 
   #sweepSlice(items: Iterator<Item>): void {
@@ -286,12 +305,29 @@ export class OpenFiles {
     const [path] = item.entry.paths;
     if (path === undefined) return true;
     if (open.trustedNs === null) return false;
-    const file = this.#descriptors.get(item);
-    const stat =
-      file === undefined ? statAt(this.#parts.root, path) : fs.fstatSync(file, { bigint: true });
-    if (!isUnchanged(item, open, stat)) open.trustedNs = null;
-    return open.trustedNs !== null;
+    const { descriptor } = open;
+    const passes =
+      descriptor === null
+        ? isUnchanged(item, open, statAt(this.#parts.root, path))
+        : isUnchangedAt(descriptor, item, open);
+    if (!passes) open.trustedNs = null;
+    return passes;
   }
+}
+
+/** The time in milliseconds is exact to a microsecond, which is enough, because a time is trusted only once it has settled. */
+function isUnchangedAt(descriptor: Descriptor, item: Item, open: OpenFile): boolean {
+  const { file, passed } = descriptor;
+  const stat = fs.fstatSync(file);
+  const isAsBefore =
+    passed?.trustedNs === open.trustedNs &&
+    passed.inode === item.inode &&
+    passed.stat.ctimeMs === stat.ctimeMs &&
+    passed.stat.size === stat.size;
+  if (isAsBefore) return true;
+  if (!isUnchanged(item, open, fs.fstatSync(file, { bigint: true }))) return false;
+  descriptor.passed = { trustedNs: open.trustedNs!, inode: item.inode, stat };
+  return true;
 }
 
 /** Whether a write that began before the file's time of change has surely ended, also on a machine that was stalled. */

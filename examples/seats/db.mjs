@@ -18,7 +18,6 @@ export const node = await joinCluster({
   name: 'seats',
   machine,
   dataDir: DATA_DIR,
-  thread: true,
   backups,
 });
 export const db = drizzle({ client: libsqlClient(node) });

@@ -11,6 +11,7 @@ import { buildConsolePage } from './console-page.mjs';
 import { pruneDeclarations } from './declarations.mjs';
 import { sourceOf } from './entry-source.mjs';
 import { noticesOf } from './notices.mjs';
+import { buildThreadSource } from './thread-source.mjs';
 import { WORKERS } from './workers.mjs';
 
 const CORE_GZIP_BYTES_MAX = 40 * 1000;
@@ -56,6 +57,9 @@ const bundling = {
   plugins: [binaryOfLmdb, moduleUrl],
 };
 
+const thread = await buildThreadSource(bundling);
+bundling.define.THREAD_SOURCE = JSON.stringify(thread.source);
+
 console.error('  2/4 type declarations');
 rmSync(dist, { recursive: true, force: true });
 run(TSC, ['-p', 'tsconfig.build.json']);
@@ -96,8 +100,8 @@ const { metafile } = await build({
 });
 // For tests that run the sources.
 writeFileSync(join(dist, 'console.html'), consolePage.html);
-const bundled = [...Object.keys(metafile.inputs), ...consolePage.inputs].map(file =>
-  join(root, file),
+const bundled = [...Object.keys(metafile.inputs), ...consolePage.inputs, ...thread.inputs].map(
+  file => join(root, file),
 );
 writeFileSync(join(dist, 'NOTICES.md'), noticesOf(bundled));
 

@@ -37,6 +37,22 @@ const FILES = {
       await database(node).exec('CREATE TABLE IF NOT EXISTS visits (n); INSERT INTO visits VALUES (1)');
       return Response.json(await database(node).get('SELECT count(*) AS visits FROM visits'));
     }`,
+  'app/threads/route.js': `
+    import { createNode, fileStorage, tcpTransport } from 'kontiki';
+    import { database, sqliteDatabase } from 'kontiki/sqlite';
+    export async function GET(request) {
+      const peers = Object.fromEntries(new URL(request.url).searchParams);
+      let threads = 0;
+      process.on('worker', () => threads++);
+      const warnings = [];
+      const logger = { warn: text => text.includes('thread') && warnings.push(text) };
+      const open = id => createNode({ id, peers, logger, machine: sqliteDatabase(), storage: fileStorage('data-' + id), transport: tcpTransport() });
+      const nodes = await Promise.all([1, 2].map(open));
+      await Promise.all(nodes.map(node => node.ready));
+      await database(nodes[0]).exec('CREATE TABLE IF NOT EXISTS t (n)');
+      await Promise.all(nodes.map(node => node.close()));
+      return Response.json({ threads, warnings });
+    }`,
 };
 
 describe('a Next.js application with a disk', { timeout: 300_000 }, () => {
@@ -56,12 +72,16 @@ describe('a Next.js application with a disk', { timeout: 300_000 }, () => {
 
   afterAll(() => removeDirectory(folder));
 
-  async function visit(stop: 'SIGTERM' | 'SIGKILL'): Promise<unknown> {
+  async function visit(stop: 'SIGTERM' | 'SIGKILL', path = ''): Promise<unknown> {
     const [port] = await freePorts(1);
     const start = `next start --hostname 127.0.0.1 --port ${port}`;
     const server = new Script(start, folder, { NEXT_MANUAL_SIG_HANDLE: 'true' });
     try {
-      const response = await until('it listens', () => fetch(`http://127.0.0.1:${port}/`), 120_000);
+      const response = await until(
+        'it listens',
+        () => fetch(`http://127.0.0.1:${port}/${path}`),
+        120_000,
+      );
       expect(response.status, server.log).toBe(200);
       return await response.json();
     } finally {
@@ -88,6 +108,9 @@ describe('a Next.js application with a disk', { timeout: 300_000 }, () => {
       expect(lostImports(join(folder, '.next/server'))).toEqual([]);
       const answers = [await visit('SIGTERM'), await visit('SIGKILL'), await visit('SIGKILL')];
       expect(answers).toEqual([{ visits: 1 }, { visits: 2 }, { visits: 3 }]);
+      const [first, second] = await freePorts(2);
+      const threads = await visit('SIGKILL', `threads?1=127.0.0.1:${first}&2=127.0.0.1:${second}`);
+      expect(threads).toEqual({ threads: 2, warnings: [] });
     },
   );
 });

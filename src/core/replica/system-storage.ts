@@ -10,13 +10,14 @@ import { DATABASE_DIR, openDamagedStore } from '../storage/set-aside.ts';
 import { NodeDisk } from '../storage/system/disk.ts';
 import { directoryStorage, openOn } from './directory-storage.ts';
 import type { StorageKind } from './kinds.ts';
+import { madeFromRecipe } from './recipes.ts';
 
 /** Stores the node's data in a directory of its own, which is created if absent and locked while the node runs. */
 export function fileStorage(dir: string): StorageKind {
   if (typeof dir !== 'string' || dir === '') throw wrongValue('dir', dir, "a directory's path");
   checkExpandedOrFound('dir', dir);
   const storage = directoryStorage(systemHost, dir, () => new NodeDisk(dir));
-  return { ...storage, recipe: dir, machineDirectory: resolve(dir, DATABASE_DIR) };
+  return madeFromRecipe({ ...storage, recipe: dir, machineDirectory: resolve(dir, DATABASE_DIR) });
 }
 
 /**

@@ -31,8 +31,8 @@ export interface NodeOptions<M extends AnyStateMachine> extends OpenOptions<M> {
   readonly signal?: AbortSignal;
   /**
    * Runs the log, consensus and peer connections in a worker thread, so that they continue while the main event loop is
-   * blocked. Needs fileStorage() and tcpTransport(). Default false. With a bundler, pass the URL of the bundled
-   * `kontiki/thread` module.
+   * blocked. Needs fileStorage() and tcpTransport(). Default: true for a SQLite node with peers, if a thread can start.
+   * A URL names a separate bundle of `kontiki/thread`.
    */
   readonly thread?: boolean | URL;
 }

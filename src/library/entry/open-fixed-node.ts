@@ -2,8 +2,14 @@
 
 import { wrongValue } from '../../core/base/check-options.ts';
 import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
-import { type OpenOptions, openNode, type Surroundings } from '../node/open/open-node.ts';
+import {
+  checkOpenOptions,
+  type OpenOptions,
+  openNode,
+  type Surroundings,
+} from '../node/open/open-node.ts';
 import type { KontikiNode } from '../node/runtime/node.ts';
+import { hasThreadByDefault } from './default-thread.ts';
 
 export function checkThread(thread: unknown = false): void {
   if (typeof thread !== 'boolean' && !(thread instanceof URL))
@@ -13,10 +19,14 @@ export function checkThread(thread: unknown = false): void {
 export async function openFixedNode(
   options: OpenOptions<AnyStateMachine>,
   surroundings: Surroundings,
-  thread: boolean | URL = false,
+  thread: boolean | URL | undefined,
 ): Promise<KontikiNode<AnyStateMachine>> {
-  if (thread === false) return openNode(options, surroundings);
+  checkOpenOptions(options);
+  if (!(thread ?? hasThreadByDefault(options))) return openNode(options, surroundings);
   // Imported lazily: most nodes use no thread.
-  const { openNodeInThread } = await import('../node/thread/system-thread.ts');
-  return openNodeInThread(options, surroundings, thread === true ? undefined : thread);
+  const { openNodeInThread, openNodeInThreadIfPossible } = await import(
+    '../node/thread/system-thread.ts'
+  );
+  if (thread === undefined) return openNodeInThreadIfPossible(options, surroundings);
+  return openNodeInThread(options, surroundings, thread instanceof URL ? thread : undefined);
 }

@@ -1,6 +1,7 @@
 // The entry point of the worker for the `thread` option. It runs the log, consensus and peer connections, but not the
 // user's state machine.
 
+import { setDefaultResultOrder } from 'node:dns';
 import { parentPort, workerData } from 'node:worker_threads';
 import { systemClock } from '../../core/base/system-clock.ts';
 import { fileStorage } from '../../core/replica/system-storage.ts';
@@ -11,14 +12,23 @@ import { answerTo, type Question } from '../node/thread/queries.ts';
 import { ReplicaOpener } from '../node/thread/replica-opener.ts';
 import { RpcChannel } from '../node/thread/rpc.ts';
 import { SharedStatus } from '../node/thread/shared-status.ts';
-import { sharedClocks, type ThreadData } from '../node/thread/system-thread-data.ts';
+import {
+  sharedClocks,
+  type ThreadData,
+  type ThreadWarning,
+} from '../node/thread/system-thread-data.ts';
 import type { DiskMembers } from './join/disk-members.ts';
 import { namedMembersOf } from './join/disk-settings.ts';
 
 const port = parentPort!;
 // The first message tells the parent thread that this is the right program.
 port.postMessage([]);
-const { options, memory, queries } = workerData as ThreadData;
+const { options, memory, queries, dnsOrder } = workerData as ThreadData;
+setDefaultResultOrder(dnsOrder);
+process.removeAllListeners('warning');
+process.on('warning', ({ message, name, code }: NodeJS.ErrnoException) => {
+  port.postMessage({ text: message, options: { type: name, code } } satisfies ThreadWarning);
+});
 const rpc = new RpcChannel<NodeCalls>(
   messages => port.postMessage(messages),
   systemClock.endOfTurn,

@@ -34,7 +34,7 @@ beforeAll(async () => {
 
 afterAll(() => removeDirectory(folder));
 
-const suite = (port: number, data: string) => `
+const suite = ([port, other]: number[], data: string) => `
   const { createNode, fileStorage, KontikiError, KontikiNode, localInstances, tcpTransport } = require('kontiki');
   const { checkMachine, testCluster } = require('kontiki/testing');
   const instance = () => ({ instances: localInstances('${data}/instances'), transport: tcpTransport({ secret: 'the secret of this test' }) });
@@ -64,6 +64,22 @@ const suite = (port: number, data: string) => `
     await expect(node.lock('a')).rejects.toBeInstanceOf(KontikiError);
   });
 
+  test('SQLite with the default threads, which survive fake timers', async () => {
+    const { database, sqliteDatabase } = require('kontiki/sqlite');
+    const peers = { 1: '127.0.0.1:${port}', 2: '127.0.0.1:${other}' };
+    const open = id => createNode({ id, peers, machine: sqliteDatabase(), storage: fileStorage('${data}/sql' + id), transport: tcpTransport(), requestTimeoutMs: 50000 });
+    const nodes = await Promise.all([1, 2].map(open));
+    await Promise.all(nodes.map(node => node.ready));
+    expect(process.report.getReport().workers).toHaveLength(2);
+    jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick'] });
+    await new Promise(next => require('node:timers').setTimeout(next, 500));
+    jest.advanceTimersByTime(60000);
+    await database(nodes[0]).exec('CREATE TABLE t (n); INSERT INTO t VALUES (7)');
+    expect(await database(nodes[1]).get('SELECT n FROM t')).toEqual({ n: 7 });
+    jest.useRealTimers();
+    await Promise.all(nodes.map(node => node.close()));
+  });
+
   test('Fastify and Nest in one cluster', async () => {
     const web = require('fastify')();
     await web.register(require('kontiki/fastify').fastifyKontiki, instance());
@@ -76,11 +92,11 @@ const suite = (port: number, data: string) => `
   });`;
 
 test.each(['jest29', 'jest30'])('%s runs its tests', { timeout: TIMEOUT_MS }, async jest => {
-  const [port] = await freePorts(1);
-  writeFileSync(join(folder, 'service.test.js'), suite(port!, jest));
+  const ports = await freePorts(2);
+  writeFileSync(join(folder, 'service.test.js'), suite(ports, jest));
   const config = JSON.stringify({ transform: {}, testTimeout: 60_000, cacheDirectory: 'cache' });
   const output = await node(`node_modules/${jest}/bin/jest.js`, '--config', config);
-  expect(output).toMatch(/Tests: +5 passed, 5 total/);
+  expect(output).toMatch(/Tests: +6 passed, 6 total/);
 });
 
 const SERVICE = `

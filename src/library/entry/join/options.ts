@@ -48,7 +48,7 @@ export interface JoinOptions<M extends AnyStateMachine = NoMachine>
   readonly refuseEmptyCluster?: boolean | undefined;
   /**
    * With `dataDir` and peers: runs the log, consensus and peer connections in a worker thread, so that a busy event loop
-   * delays no other node. Default false. With a bundler, pass the URL of the bundled `kontiki/thread` module.
+   * delays no other node. Default: true for SQLite, if a thread can start. A URL names a separate bundle of `kontiki/thread`.
    */
   readonly thread?: boolean | URL | undefined;
   /** The replicas' shared secret, of 16 characters or more. Default: `KONTIKI_SECRET` or `KONTIKI_SECRET_FILE`. */

@@ -38,6 +38,8 @@ import type { StreamCalls } from './snapshot-stream.ts';
 export interface ReplicaThread {
   readonly rpc: RpcChannel<ReplicaCalls>;
   readonly status: SharedStatus;
+  /** Real milliseconds, if the node's clock may be a test's fake timers. */
+  readonly realNow?: () => number;
   /** Resolves if the thread ends, or does not run a replica. */
   readonly failed: Promise<KontikiError>;
   /** Blocks until the other thread has answered; undefined when it does not. */

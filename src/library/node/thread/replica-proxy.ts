@@ -102,7 +102,7 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     this.#events = events;
     this.#options = options;
     this.driver = Object.assign(this, forwardDriverCalls(this.#sender()));
-    this.#watchdog = new Watchdog(options.clock, thread.status, options.electionMs, {
+    this.#watchdog = new Watchdog(options.clock, thread, options.electionMs, {
       silent: now => this.#rpc.failOverdue(now, silentError),
       lost: why => this.lost(threadError(why)),
     });

@@ -1,5 +1,6 @@
 // The data passed to a node's worker thread at startup.
 
+import type { getDefaultResultOrder } from 'node:dns';
 import type { MessagePort } from 'node:worker_threads';
 import type { TcpTransportOptions } from '../../../core/replica/system-transport.ts';
 import type { WorkerSettings } from './calls.ts';
@@ -21,10 +22,24 @@ export interface ThreadData {
   readonly memory: SharedArrayBuffer;
   /** The port for synchronous queries, during which the calling thread blocks. */
   readonly queries: MessagePort;
+  /** The module that has started the thread, from which the thread's code looks up packages. */
+  readonly moduleUrl: string;
+  /** The service's order of a name's addresses, which a thread does not inherit. */
+  readonly dnsOrder: ReturnType<typeof getDefaultResultOrder>;
 }
+
+/** A process warning of the thread. The service's thread emits it, because that has the listeners and the flags. */
+export interface ThreadWarning {
+  readonly text: string;
+  readonly options: NodeJS.EmitWarningOptions;
+}
+
+// A test may replace these functions later, but only in its own thread.
+const { bigint: nanoseconds } = process.hrtime;
+const { now: wall } = Date;
 
 /** Uses hrtime, because performance.now() has a different origin in each thread. */
 export const sharedClocks: SharedClocks = {
-  now: () => Number(process.hrtime.bigint()) / 1e6,
-  wall: () => Date.now(),
+  now: () => Number(nanoseconds()) / 1e6,
+  wall,
 };

@@ -1,5 +1,6 @@
 // Starts the worker thread that runs a node's replica, and creates the node on top of it.
 
+import { getDefaultResultOrder } from 'node:dns';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,10 +13,11 @@ import {
 } from 'node:worker_threads';
 import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import { logTo } from '../../../core/base/log.ts';
 import { systemClock } from '../../../core/base/system-clock.ts';
 import { hasPermissionModel } from '../../../core/base/system-permissions.ts';
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
-import { checkOpenOptions, type OpenOptions, type Surroundings } from '../open/open-node.ts';
+import { type OpenOptions, openNode, type Surroundings } from '../open/open-node.ts';
 import type { KontikiNode } from '../runtime/node.ts';
 import type { ReplicaCalls, ReplicaThread } from './calls.ts';
 import { openWithThread } from './open-with-thread.ts';
@@ -23,7 +25,12 @@ import { querySender } from './queries.ts';
 import { threadError } from './replica-proxy.ts';
 import { RpcChannel } from './rpc.ts';
 import { SharedStatus } from './shared-status.ts';
-import { sharedClocks, type ThreadData, type ThreadOptions } from './system-thread-data.ts';
+import {
+  sharedClocks,
+  type ThreadData,
+  type ThreadOptions,
+  type ThreadWarning,
+} from './system-thread-data.ts';
 
 /** The timeout for the worker's first message, which it sends as soon as it is loaded. Generous for busy machines. */
 const FIRST_MESSAGE_MS = 30_000;
@@ -32,35 +39,74 @@ const YOUNG_MB = 6;
 const OUTSIDE_MODEL =
   "the node's thread runs outside Node's permission model, which would disable its fsync. It runs none of the service's code.";
 
-/** @param file The worker's script, if it is not at its default location. */
+/** The code of `kontiki/thread`. The build defines it, so it is missing where the sources run. */
+declare const THREAD_SOURCE: string | undefined;
+
+/** The worker's program: a file, or code that looks up packages from that file's folder. */
+interface Script {
+  readonly file: URL;
+  readonly code?: string;
+}
+
+/** @param file The worker's script. Default: the one in the package. */
 export async function openNodeInThread<M extends AnyStateMachine>(
   options: OpenOptions<M>,
   surroundings: Surroundings,
-  file = workerFile(),
+  file?: URL,
 ): Promise<KontikiNode<M>> {
-  checkOpenOptions(options);
   // Otherwise each copy of the service would start another, until the memory is full.
   if ((workerData as Partial<ThreadData> | null)?.isKontikiThread === true)
-    throw invalid(
-      "`thread` names the service itself. Pass the URL of the bundled 'kontiki/thread'.",
-    );
-  const places = {
-    directory: recipeOf('storage', options.storage, 'fileStorage()') as string,
-    links: recipeOf('transport', options.transport, 'tcpTransport()') as ThreadOptions['links'],
-  };
+    throw invalid('`thread` names the service itself. Pass `true` instead.');
+  const places = placesOf(options, surroundings);
   if (hasPermissionModel() && !process.permission.has('worker'))
     throw invalid("Node's permission model forbids `thread` without --allow-worker.");
   if (hasPermissionModel() && isPermitted(places)) surroundings.warn?.(OUTSIDE_MODEL);
-  if (!existsSync(file)) throw missingScriptError(file);
-  const named = surroundings.named?.recipe;
+  const script = file === undefined ? ownScript() : { file };
   return openWithThread(
     options,
     surroundings,
-    settings => new ReplicaWorker(file, { ...places, settings, named }),
+    settings => new ReplicaWorker(script, { ...places, settings }),
   );
 }
 
+/** Opens the node without a thread if none starts. That is safe, because such a thread has touched no file or port. */
+export async function openNodeInThreadIfPossible<M extends AnyStateMachine>(
+  options: OpenOptions<M>,
+  surroundings: Surroundings,
+): Promise<KontikiNode<M>> {
+  const places = placesOf(options, surroundings);
+  let worker: ReplicaWorker | undefined;
+  let failure: unknown;
+  try {
+    return await openWithThread(options, surroundings, settings => {
+      worker = new ReplicaWorker(ownScript(), { ...places, settings });
+      return worker;
+    });
+  } catch (error) {
+    if (worker?.hasStarted === true) throw error;
+    failure = error;
+  }
+  const node = await openNode(options, surroundings);
+  const text = `the node runs without a worker thread, so its peers wait for its event loop: ${messageOf(failure)}`;
+  logTo(options.logger)('warn', text);
+  return node;
+}
+
+function placesOf(
+  { storage, transport }: Pick<OpenOptions<AnyStateMachine>, 'storage' | 'transport'>,
+  { named }: Surroundings,
+): Omit<ThreadOptions, 'settings'> {
+  return {
+    directory: recipeOf('storage', storage, 'fileStorage()') as string,
+    links: recipeOf('transport', transport, 'tcpTransport()') as ThreadOptions['links'],
+    named: named?.recipe,
+  };
+}
+
 class ReplicaWorker implements ReplicaThread {
+  /** Whether the worker has loaded its program. */
+  hasStarted = false;
+  readonly realNow = sharedClocks.now;
   readonly status = new SharedStatus(sharedClocks);
   readonly rpc: RpcChannel<ReplicaCalls>;
   readonly failed: Promise<KontikiError>;
@@ -68,11 +114,20 @@ class ReplicaWorker implements ReplicaThread {
   readonly #worker: Worker;
   readonly #queries = new MessageChannel();
 
-  constructor(file: URL, options: ThreadOptions) {
+  constructor({ file, code }: Script, options: ThreadOptions) {
+    if (code === undefined && !existsSync(file)) throw missingScriptError(file);
     const { port1, port2 } = this.#queries;
     const { memory } = this.status;
-    const data: ThreadData = { isKontikiThread: true, options, memory, queries: port2 };
-    this.#worker = new Worker(file, {
+    const data: ThreadData = {
+      isKontikiThread: true,
+      options,
+      memory,
+      queries: port2,
+      moduleUrl: file.href,
+      dnsOrder: getDefaultResultOrder(),
+    };
+    this.#worker = new Worker(code ?? file, {
+      eval: code !== undefined,
       workerData: data,
       transferList: [port2],
       resourceLimits: { maxYoungGenerationSizeMb: YOUNG_MB },
@@ -80,7 +135,7 @@ class ReplicaWorker implements ReplicaThread {
     });
     // The port is read only after a question, and must not keep the process alive.
     port1.unref();
-    this.querySync = querySender(this.status, systemClock, {
+    this.querySync = querySender(this.status, sharedClocks, {
       post: question => port1.postMessage(question),
       receive: () => receiveMessageOnPort(port1)?.message,
     });
@@ -88,7 +143,11 @@ class ReplicaWorker implements ReplicaThread {
       messages => this.#worker.postMessage(messages),
       systemClock.endOfTurn,
     );
-    this.#worker.on('message', messages => this.rpc.receive(messages));
+    this.#worker.on('message', (message: unknown[] | ThreadWarning) => {
+      this.hasStarted = true;
+      if (Array.isArray(message)) this.rpc.receive(message);
+      else process.emitWarning(message.text, message.options);
+    });
     this.failed = new Promise(failed => {
       // A worker that sends no first message runs the wrong script.
       const timer = setTimeout(() => failed(wrongScriptError(file)), FIRST_MESSAGE_MS);
@@ -127,10 +186,11 @@ function isPermitted({
   return permission.has('net') && mayRead && permission.has('fs.write', file);
 }
 
-/** The worker's script: among the entry points in src/, and in a sibling folder of every module in dist/. */
-function workerFile(): URL {
-  const isSource = import.meta.url.endsWith('.ts');
-  return new URL(isSource ? '../../entry/thread.ts' : '../node/thread.js', import.meta.url);
+function ownScript(): Script {
+  // In a variable, so that no bundler follows the path.
+  const here = import.meta.url;
+  if (typeof THREAD_SOURCE === 'string') return { file: new URL(here), code: THREAD_SOURCE };
+  return { file: new URL('../../entry/thread.ts', here) };
 }
 
 function recipeOf(option: string, kind: { readonly recipe?: unknown }, known: string): unknown {
@@ -141,7 +201,7 @@ function recipeOf(option: string, kind: { readonly recipe?: unknown }, known: st
 }
 
 function missingScriptError(file: URL): KontikiError {
-  const text = `the script of the node's thread is missing at ${fileURLToPath(file)}: bundlers do not include it. Bundle 'kontiki/thread' as a separate entry point, and pass its URL as \`thread\`.`;
+  const text = `the script of the node's thread is missing at ${fileURLToPath(file)}. Pass \`thread: true\`, which needs no file.`;
   return new KontikiError('INVALID_OPTION', 'not-applied', text);
 }
 

@@ -253,7 +253,7 @@ test('what can not be used from a thread is refused by name', async () => {
   const wrong = [
     [createNode({ ...common, transport, storage: memoryStorage() }), 'storage'],
     [createNode({ ...common, storage, transport: memoryTransport(network) }), 'transport'],
-    [createNode({ ...common, storage, transport, thread: nowhere }), 'kontiki/thread'],
+    [createNode({ ...common, storage, transport, thread: nowhere }), 'is missing at'],
   ] as const;
   for (const [node, name] of wrong) {
     const refusal = { code: 'INVALID_OPTION', message: expect.stringContaining(name) };

@@ -1,4 +1,4 @@
-// One member of joinCluster() with `thread`, certificates and continuous backup, which its parent calls over IPC.
+// One member of joinCluster() with the default thread, certificates and continuous backup, which its parent calls over IPC.
 
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,6 @@ const node = await joinCluster({
   dataDir: directory,
   peers: Object.values(peers),
   address: peers[id],
-  thread: true,
   tls: { caFile: beside('ca.pem'), certFile: beside('node.pem'), keyFile: beside('node.key') },
   backups: { store: backupDirectory(beside('backups')), everyMs: 3_600_000, continuous: true },
   electionMs: 2000,

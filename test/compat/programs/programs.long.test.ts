@@ -31,12 +31,17 @@ const manual = PAGES.flatMap(page => samplesOf(page, 'js', 'ts'))
 const changed = recorded.filter(({ text }) => !manual.includes(codeOf(text)));
 for (const { name, text } of changed) sandbox.write(name, text);
 
+// The guide's cluster.js imports a file of another page, and leaves its node open.
+const fileOf = (name: string) => recorded.find(({ text }) => text.startsWith(`// ${name}\n`))!.text;
+sandbox.write('guide/orms-1/backups.mjs', fileOf('backups.mjs'));
+sandbox.write('guide/orms-1/main.js', `${fileOf('cluster.js')}await node.close();`);
+
 // A fragment, or a file of a project, fails here once the manual has changed it. Add its surroundings to the record then.
 test.each(changed)(
   '$name of the last release runs',
   async ({ name, prints }) => {
-    // That README starts its programs with this variable.
-    const env = name.startsWith('readme') ? { KONTIKI_ONE_MACHINE: 'true' } : {};
+    // Those pages start their programs with this variable.
+    const env = /^(readme|guide.orms)/.test(name) ? { KONTIKI_ONE_MACHINE: 'true' } : {};
     expect(await sandbox.start(name, [], env).ended()).toEqual(prints ?? expect.any(String));
   },
   60_000,

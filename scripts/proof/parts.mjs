@@ -71,6 +71,7 @@ const NUMBERED_SEEDS = [
   '--plan durable --stack node --seeds 1-400',
   '--plan migrations --stack node --seeds 1-200',
   '--plan transactions --stack node --seeds 1-400',
+  '--plan read-leases --stack node --seeds 1-400',
   '--plan careless --stack node --seeds 1-400',
   '--plan careless-instances --seeds 1-1000',
   '--plan stored --stack node --seeds 1-500',

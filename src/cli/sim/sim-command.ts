@@ -72,7 +72,7 @@ export const simCommand = buildCommand<SimFlags, [], CliContext>({
       'Stacks: core (small registers), kv (the key-value store), node (the embedded node).',
       'Plans: usual, yesterday, instances, clients, repair, resize, declared, stored, durable,',
       'migrations, careless, careless-instances, transactions, production, crashes, single-crash,',
-      'single-node, single-service, single-server, reused-ids, all.',
+      'single-node, single-service, single-server, reused-ids, read-leases, all.',
       '',
       'Exit codes: 0 passed, 1 a violation or another error, 64 usage, 130 interrupted.',
     ].join('\n'),

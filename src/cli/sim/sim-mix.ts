@@ -20,6 +20,7 @@ const STACKS_OF_PLAN: Readonly<Record<string, readonly Stack[]>> = {
   careless: ['node'],
   'careless-instances': ['node'],
   transactions: ['node'],
+  'read-leases': ['node'],
   declared: ['node'],
   'single-node': ['node'],
 };
@@ -40,6 +41,7 @@ export const DEFAULT_MIX: Mix = [
 const ALSO_WITH_HINTS = [
   'instances',
   'transactions',
+  'read-leases',
   'production',
   'single-node',
   'single-service',

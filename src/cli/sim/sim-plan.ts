@@ -6,6 +6,7 @@ import {
   drawPlan,
   FAULT_CLASSES,
   INSTANCE_FAULT_CLASSES,
+  LEASE_FAULT_CLASSES,
   MEMBER_FAULT_CLASSES,
   NAMED_PLANS,
   NODE_FAULT_CLASSES,
@@ -32,6 +33,7 @@ const OPTIONAL = {
   declared: true,
   careless: true,
   transactions: true,
+  readLeases: true,
   servers: true,
   singleFault: true,
   crashHints: true,
@@ -86,6 +88,7 @@ function checkClasses(classes: readonly string[]): void {
   const known: readonly string[] = [
     ...FAULT_CLASSES,
     ...NODE_FAULT_CLASSES,
+    ...LEASE_FAULT_CLASSES,
     ...MEMBER_FAULT_CLASSES,
     ...PAST_FAULT_CLASSES,
     ...INSTANCE_FAULT_CLASSES,

@@ -67,3 +67,8 @@ function promisedUntil(core: Core, role: LeaderRole, { promise }: Progress): num
   const patienceTicks = Math.min(electionTicks, (promise.patienceMs ?? 0) / tickMs);
   return tickOfRound(role, promise.round) + (patienceTicks * (100 - leaseDriftPercent)) / 100;
 }
+
+/** Whether a promise that this node may have made before its start, with `leaseReads`, still binds it. */
+export function keepsEarlierPromise({ config, tick }: Core): boolean {
+  return config.hadLeaseReads && tick < config.electionTicks;
+}

@@ -66,6 +66,8 @@ export interface AppendAccepted extends Envelope {
   readonly patienceMs?: number;
   /** The sender has lost its state machine's state, and asks for a snapshot. */
   readonly lacksState?: boolean;
+  /** The longest interval of heartbeats that the sender accepts at rest. If omitted, it needs the usual ones. */
+  readonly restMs?: number;
 }
 
 export interface AppendRejected extends Envelope {
@@ -132,6 +134,8 @@ export interface ForwardReceipt extends Envelope {
 export interface ReadIndexRequest extends Envelope {
   readonly kind: 'readIndex';
   readonly read: number;
+  /** The sender asks for a read lease. Set and read by drivers, not by the core. */
+  readonly wantsLease?: true;
 }
 
 /**
@@ -141,6 +145,8 @@ export interface ReadIndexReply extends Envelope {
   readonly kind: 'readIndexReply';
   readonly read: number;
   readonly index: LogIndex;
+  /** The sender grants a read lease. Set and read by drivers, not by the core. */
+  readonly grantsLease?: true;
 }
 
 /** A follower hands an operator's membership change to the leader. */

@@ -19,7 +19,8 @@ import {
 } from './election.ts';
 import { halts } from './evidence.ts';
 import type { Halt, Input, Ready } from './io.ts';
-import { forgetRounds, isConfirmed } from './lease.ts';
+import { forgetRounds, isConfirmed, keepsEarlierPromise } from './lease.ts';
+import { LeaseView } from './lease-view.ts';
 import { bootstrap, isRemoved, maybeLeaveJoint } from './membership.ts';
 import type { AppendRequest, Message, SnapshotRequest } from './messages.ts';
 import {
@@ -73,6 +74,8 @@ import {
 } from './types.ts';
 
 export class Raft {
+  /** @internal */
+  readonly leaseView: LeaseView;
   readonly #core: Core;
   #readyNumber = 0;
   /** No input has arrived since ready() last returned null. */
@@ -88,6 +91,7 @@ export class Raft {
    */
   constructor(config: RaftConfig, state: PersistentState, appliedIndex: LogIndex) {
     this.#core = new Core(config, state, appliedIndex);
+    this.leaseView = new LeaseView(this.#core);
   }
 
   /** Called with one event per step; null, the default, costs nothing. */
@@ -292,6 +296,7 @@ export class Raft {
         return readIndex(core, input.read);
       case 'campaign':
         // A lease counts on no node campaigning while it hears the leader, this one included.
+        if (keepsEarlierPromise(core)) return;
         return core.config.leaseReads && hearsLeader(core) ? undefined : campaign(core);
       case 'tellCommit':
         if (core.role.kind === 'leader') core.role.commitToAnnounce = input.index;

@@ -56,7 +56,7 @@ describe.each(Object.entries(BY_KIND))('a message of kind %s', (_, arbitrary) =>
   });
 });
 
-test('a member of the previous release gets the same messages, and older frames are refused', async () => {
+test('a member of the previous release gets the same messages without the newer fields, and older frames are refused', async () => {
   await fc.assert(
     fc.property(arbitraryMessage, message => {
       const decoded = (version: number) => {
@@ -66,7 +66,8 @@ test('a member of the previous release gets the same messages, and older frames 
         new FrameSplitter().push(writer.copy(), body => received.push(...decodeMessages(body)));
         return received;
       };
-      expect(decoded(FORMATS_MIN)).toEqual([message]);
+      const newer = { wantsLease: undefined, grantsLease: undefined, restMs: undefined };
+      expect(decoded(FORMATS_MIN)).toEqual([{ ...message, ...newer }]);
       expect(() => decoded(FORMATS_MIN - 1)).toThrow(WireError);
     }),
   );

@@ -242,6 +242,7 @@ class Simulation {
   #traced(event: TraceEvent, input: Input): void {
     this.#trace.push(this.#world.nowMs, event);
     this.#faults.onStep(event);
+    this.#workload.afterStep?.(event);
     const { onTrace } = this.#options;
     if (onTrace === undefined) return;
     const sentAt =

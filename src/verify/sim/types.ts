@@ -66,6 +66,9 @@ export const FAULT_CLASSES = [
  */
 export const NODE_FAULT_CLASSES = ['close', 'move', 'narrow', 'founders'] as const;
 
+/** A fault class of the plan `read-leases`, which no seed draws: a node with a valid lease is cut off or stopped. */
+export const LEASE_FAULT_CLASSES = ['leaseHolder'] as const;
+
 /**
  * Backup mistakes, which may lose acknowledged writes. No seed draws them; a plan that names one gets a special kind of
  * run (past/past-run.ts):
@@ -150,6 +153,7 @@ export type FaultClass =
   | InstanceFaultClass
   | PastFaultClass
   | (typeof FAULT_CLASSES)[number]
+  | (typeof LEASE_FAULT_CLASSES)[number]
   | (typeof NODE_FAULT_CLASSES)[number];
 
 /**
@@ -225,6 +229,8 @@ export interface Plan {
   readonly careless?: boolean;
   /** The durable machines of the stack `node` are written through transactions under the write lock. No seed draws this. */
   readonly transactions?: boolean;
+  /** With `transactions`: the nodes have read leases, most have the thread, and most calls read. No seed draws this. */
+  readonly readLeases?: boolean;
   /** Nodes follow a declared list of members through resizes, while retired machines return. No seed draws this. */
   readonly declared?: boolean;
   /** Links tell a crashed process from a silent machine, as TCP does, and are sometimes wrong about it. No seed draws this. */

@@ -119,14 +119,21 @@ export const BY_KIND: Intersection<KindsOf<Message>> = {
     preVote: fc.boolean(),
     granted: fc.boolean(),
   }),
-  appendAccepted: fc.record({
-    kind: fc.constant('appendAccepted' as const),
-    ...envelope,
-    match: number,
-    round: number,
-    patienceMs: number,
-    lacksState: fc.boolean(),
-  }),
+  appendAccepted: fc
+    .record({
+      kind: fc.constant('appendAccepted' as const),
+      ...envelope,
+      match: number,
+      round: number,
+      patienceMs: number,
+      lacksState: fc.boolean(),
+    })
+    .chain(plain =>
+      fc.oneof(
+        fc.constant(plain),
+        number.map(restMs => ({ ...plain, restMs })),
+      ),
+    ),
   appendRejected: fc.record({
     kind: fc.constant('appendRejected' as const),
     ...envelope,
@@ -165,13 +172,17 @@ export const BY_KIND: Intersection<KindsOf<Message>> = {
     first: logId,
     refusal: fc.constantFrom(...REFUSALS),
   }),
-  readIndex: fc.record({ kind: fc.constant('readIndex' as const), ...envelope, read: number }),
-  readIndexReply: fc.record({
-    kind: fc.constant('readIndexReply' as const),
-    ...envelope,
-    read: number,
-    index: minusOneOrMore,
-  }),
+  readIndex: fc
+    .record({ kind: fc.constant('readIndex' as const), ...envelope, read: number })
+    .chain(plain => fc.constantFrom(plain, { ...plain, wantsLease: true as const })),
+  readIndexReply: fc
+    .record({
+      kind: fc.constant('readIndexReply' as const),
+      ...envelope,
+      read: number,
+      index: minusOneOrMore,
+    })
+    .chain(plain => fc.constantFrom(plain, { ...plain, grantsLease: true as const })),
   forwardChange: fc.record({
     kind: fc.constant('forwardChange' as const),
     ...envelope,

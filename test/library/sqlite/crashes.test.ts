@@ -1,6 +1,7 @@
 // The pause of the other nodes when one crashes, closes or freezes. In virtual time.
 
 import { describe, expect, test } from 'vitest';
+import { LEASE_MS } from '../../../src/core/replica/driver/leases/lease-cell.ts';
 import { database } from '../../../src/library/sqlite/index.ts';
 import { giveCrashHints } from '../../support/crash-hints.ts';
 import { virtualCluster } from './virtual-cluster.ts';
@@ -57,22 +58,22 @@ describe('the calls of the other nodes', () => {
     ['follower', {}, 6],
     ['follower', { holdMs: 60_000 }, 6],
   ] as const)(
-    'after the crash of a %s with the transaction %j, take %i round trips',
+    'after the crash of a %s with the transaction %j, take %i round trips beside the wait for leases',
     async (role, options, trips) => {
       const c = await start();
       if (options !== null) await c.hold(c[role], options);
       const [ms] = await c.run(Promise.all([c.callsMs(c.other), c.cluster.kill(c[role])]));
-      expect(ms / ROUND_TRIP_MS).toBeLessThan(trips);
+      expect((ms - (role === 'leader' ? LEASE_MS : 0)) / ROUND_TRIP_MS).toBeLessThan(trips);
     },
   );
 
   test.each([1, 2, 3, 4, 5])(
-    'wait for no timer if the leader crashes %i messages into them',
+    'wait for no timer but that of the leases if the leader crashes %i messages into them',
     async messages => {
       const c = await start();
       const calls = Promise.all([c.follower, c.other].map(c.callsMs));
       c.clock.after(((messages + 0.5) * ROUND_TRIP_MS) / 2, () => void c.cluster.kill(c.leader));
-      expect(Math.max(...(await c.run(calls))) / ROUND_TRIP_MS).toBeLessThan(20);
+      expect((Math.max(...(await c.run(calls))) - LEASE_MS) / ROUND_TRIP_MS).toBeLessThan(20);
     },
   );
 
@@ -135,7 +136,9 @@ test('close() aborts a long transaction and releases its lock, also without hint
   await run(closing.close());
   expect(await outcome).toMatchObject({ code: 'STOPPED', outcome: 'not-applied' });
   const closedAt = clock.now();
-  expect((await run(database(other).transaction(() => clock.now()))) - closedAt).toBeLessThan(1);
+  expect((await run(database(other).transaction(() => clock.now()))) - closedAt).toBeLessThan(
+    LEASE_MS + 1,
+  );
 });
 
 test('a leader behind a rejecting firewall stops reporting isLeader, and cannot commit', async () => {

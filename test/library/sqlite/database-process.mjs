@@ -5,8 +5,9 @@ import { subscribe } from 'node:diagnostics_channel';
 import { StatementSync } from 'node:sqlite';
 import { createNode, fileStorage, tcpTransport } from 'kontiki';
 import { database, sqliteDatabase } from 'kontiki/sqlite';
+import { correctClocks, stopWithClocks } from './stopped-clocks.mjs';
 
-const { id, peers, directory, version, thread } = JSON.parse(process.argv[2]);
+const { id, peers, directory, version, thread, leaseReads } = JSON.parse(process.argv[2]);
 const MIGRATIONS = [
   `CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL);
    INSERT INTO accounts VALUES (0, 0), (1, 0);
@@ -36,6 +37,7 @@ const node = await createNode({
     compareMs: 500,
   },
   thread,
+  leaseReads,
   storage: fileStorage(directory),
   transport: tcpTransport(),
 });
@@ -79,11 +81,26 @@ async function retrying(call) {
   }
 }
 
+/** Reads the number of transfers three times in a row. */
+async function page() {
+  const { balance: first } = await db.get('SELECT balance FROM accounts WHERE id = 1');
+  const { count } = await db.get('SELECT count(*) AS count FROM transfers');
+  const { balance: last } = await db.get('SELECT balance FROM accounts WHERE id = 1');
+  return [first, count, last];
+}
+
 let held;
 const calls = {
   transfer: number =>
     migrated.then(() => db.transaction(tx => transfer(tx, number), { key: `transfer-${number}` })),
   isLeader: () => node.isLeader,
+  page: () => migrated.then(page),
+  /** Stops the process as soon as it has a lease that would serve a read. */
+  async stopWithLease() {
+    while (!Number.isFinite(node.driver.leaseCell.readIndex)) await page();
+    stopWithClocks();
+  },
+  correctClocks,
   state: async () => ({
     balances: await db.all('SELECT balance FROM accounts'),
     transfers: await db.all('SELECT rowid, * FROM transfers'),

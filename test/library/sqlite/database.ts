@@ -1,6 +1,7 @@
 // Clusters of sqliteDatabase(), in memory and on files.
 
 import { onTestFinished } from 'vitest';
+import type { Settings } from '../../../src/core/replica/settings.ts';
 import { devCluster, type KontikiNode } from '../../../src/library/entry/index.ts';
 import {
   database,
@@ -26,7 +27,7 @@ export async function balancesIn(db: SqlClient): Promise<unknown[]> {
   return (await db.values('SELECT balance FROM accounts ORDER BY id')).flat();
 }
 
-export async function memoryCluster(size = 3) {
+export async function memoryCluster(size = 3, settings: Settings = {}) {
   const log: string[] = [];
   const write = (text: string) => void log.push(text);
   const cluster = await devCluster(size, {
@@ -34,6 +35,7 @@ export async function memoryCluster(size = 3) {
     logger: { warn: write, error: write },
     requestTimeoutMs: 20_000,
     electionMs: 1000,
+    ...settings,
   });
   onTestFinished(() => cluster.close());
   return { cluster, log, db: database(cluster) };

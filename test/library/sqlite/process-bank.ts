@@ -2,6 +2,7 @@
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
@@ -26,6 +27,11 @@ export class Bank {
   /** The row that each acknowledged transfer has got. */
   readonly #rows = new Map<number, number>();
   readonly #program: string;
+  readonly #leaseReads: boolean | undefined;
+  /** The most transfers that any caller has learned of. */
+  #known = 0;
+  readonly #stalePages: string[] = [];
+  #pages = 0;
   #peers = {};
   #calls = 0;
   #numbers = 0;
@@ -33,7 +39,8 @@ export class Bank {
   #isRunning = true;
   #isOver = false;
 
-  constructor(program = 'bank-process.mjs') {
+  constructor(program = 'bank-process.mjs', leaseReads?: boolean) {
+    this.#leaseReads = leaseReads;
     this.#program = program;
     onTestFinished(async () => {
       this.#isOver = true;
@@ -59,6 +66,7 @@ export class Bank {
       id,
       version,
       thread: testMode.usesThread,
+      leaseReads: this.#leaseReads,
       peers: this.#peers,
       directory: join(this.root, `${id}`),
     };
@@ -74,6 +82,11 @@ export class Bank {
 
   isRunning(id: number): boolean {
     return this.#processes.get(id)?.isClosed === false;
+  }
+
+  /** Linux only. */
+  isStopped(id: number): boolean {
+    return /\) T /.test(readFileSync(`/proc/${this.#processes.get(id)!.child.pid}/stat`, 'utf8'));
   }
 
   log(id: number): string {
@@ -110,6 +123,11 @@ export class Bank {
     ]);
   }
 
+  /** Adds a reader for each node. Its pages must see all that was known when they began, and never go back. */
+  addReaders(): void {
+    this.#callers = Promise.all([this.#callers, ...IDS.map(id => this.#readPages(id))]);
+  }
+
   async progress(transfers = 300): Promise<void> {
     const wanted = this.#rows.size + transfers;
     await until('transfers are acknowledged', () => this.#rows.size >= wanted, WAIT_MS);
@@ -123,6 +141,7 @@ export class Bank {
   async check(): Promise<State> {
     this.#isRunning = false;
     await this.#callers;
+    expect(this.#stalePages, `of ${this.#pages} pages`).toEqual([]);
     const [state, ...others] = await Promise.all(IDS.map(id => this.state(id)));
     const { size } = this.#rows;
     expect(state!.transfers).toHaveLength(size);
@@ -139,10 +158,27 @@ export class Bank {
       const number = ++this.#numbers;
       for (let attempt = number; !this.#rows.has(number) && !this.#isOver; attempt++) {
         await this.call<number>(ids[attempt % ids.length]!, 'transfer', number, bytes).then(
-          row => this.#rows.set(number, row),
+          row => {
+            this.#rows.set(number, row);
+            this.#known = Math.max(this.#known, row);
+          },
           () => pause(20),
         );
       }
+    }
+  }
+
+  async #readPages(id: number): Promise<void> {
+    while (this.#isRunning && !this.#isOver) {
+      const known = this.#known;
+      const counts = await this.call<number[]>(id, 'page').catch(() => null);
+      if (counts !== null) {
+        this.#pages += 1;
+        if (counts.some((count, i) => count < (counts[i - 1] ?? known)))
+          this.#stalePages.push(`node ${id} has read ${counts} after ${known}`);
+        this.#known = Math.max(this.#known, ...counts);
+      }
+      await pause(5);
     }
   }
 

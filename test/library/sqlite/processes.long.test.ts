@@ -68,9 +68,10 @@ describe('processes with SQLite', { timeout: 600_000 }, () => {
 
 describe('processes with transactions', { timeout: 600_000 }, () => {
   const TRANSFERS = IS_PROOF ? 500 : 40;
-  async function begin(): Promise<Bank> {
-    const bank = new Bank('database-process.mjs');
+  async function begin(leaseReads?: boolean): Promise<Bank> {
+    const bank = new Bank('database-process.mjs', leaseReads);
     await bank.begin(10, TRANSFERS);
+    bank.addReaders();
     return bank;
   }
 
@@ -113,6 +114,47 @@ describe('processes with transactions', { timeout: 600_000 }, () => {
       await bank.check();
     },
   );
+
+  if (IS_PROOF)
+    test('with leaseReads, pages stay current while each node freezes and crashes', async () => {
+      const bank = await begin(true);
+      for (const id of IDS) {
+        bank.signal(id, 'SIGSTOP');
+        bank.addCallerBeside(id);
+        await bank.progress(TRANSFERS);
+        bank.signal(id, 'SIGCONT');
+        await bank.progress(TRANSFERS);
+        await bank.stop('SIGKILL', id);
+        await bank.start(id);
+        await bank.state(id);
+      }
+      await bank.check();
+    });
+
+  test("a request's first read is current after a pause that has stopped both clocks", async () => {
+    const bank = new Bank('database-process.mjs');
+    await bank.startAll();
+    for (let round = 1; round <= (IS_PROOF ? 10 : 1); round++) {
+      const leader = await bank.leader();
+      const paused = round % 5 === 0 ? leader : (leader % 3) + 1;
+      const writer = (paused % 3) + 1;
+      await until('it reads', () => bank.call(paused, 'page').catch(() => null), WAIT_MS);
+      const stopped = bank.call(paused, 'stopWithLease');
+      await until('it has stopped', () => bank.isStopped(paused), WAIT_MS);
+      const write = () => bank.call(writer, 'transfer', round).catch(() => null);
+      expect(await until('another node writes', write, WAIT_MS)).toBe(round);
+      const read = () => bank.call(paused, 'page').catch(() => null);
+      const first = read();
+      bank.signal(paused, 'SIGCONT');
+      expect((await first) ?? (await until('it reads', read, WAIT_MS))).toEqual([
+        round,
+        round,
+        round,
+      ]);
+      await stopped;
+      await bank.call(paused, 'correctClocks');
+    }
+  });
 
   test('a crash within a table rebuild: of its holder, and then of all while they repeat it', async () => {
     const bank = await begin();

@@ -6,7 +6,8 @@ import { database, withRequest } from '../../../src/library/sqlite/index.ts';
 import { memoryCluster } from './database.ts';
 
 async function setUp() {
-  const { cluster, log } = await memoryCluster();
+  // Without leases, only the scope saves a barrier.
+  const { cluster, log } = await memoryCluster(3, { leaseReads: false });
   const dbs = cluster.nodes.map(node => database(node));
   for (const db of dbs) await db.run('CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, a)');
   const node = cluster.nodes.find(one => !one.isLeader)!;

@@ -7,6 +7,7 @@ const ownerOf = (group: Set<() => void>) => ({
   group,
   barriers: new Set<Promise<unknown>>(),
   writes: () => 0,
+  hasResult: () => true,
   timeoutMs: () => Infinity,
 });
 

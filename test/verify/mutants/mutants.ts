@@ -10,6 +10,7 @@ import { JOB_MUTANTS } from './job-mutants.ts';
 import { LOSS_MUTANTS } from './loss-mutants.ts';
 import type { Edit, Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
+import { READ_LEASE_MUTANTS } from './read-lease-mutants.ts';
 import { RESIZE_MUTANTS } from './resize-mutants.ts';
 import { RESTORE_MUTANTS } from './restore-mutants.ts';
 import { SERVICE_MUTANTS } from './service-mutants.ts';
@@ -631,6 +632,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DURABLE_MUTANTS,
   ...CARELESS_MUTANTS,
   ...TRANSACTION_MUTANTS,
+  ...READ_LEASE_MUTANTS,
   ...STORE_MUTANTS,
   ...WATCH_MUTANTS,
 ];

@@ -14,6 +14,7 @@ const RUNS: [seeds: number, plan: string, stack: Stack][] = [
   [1, 'careless', 'node'],
   [1, 'careless-instances', 'core'],
   [1, 'transactions', 'node'],
+  [4, 'read-leases', 'node'],
   [3, 'crashes', 'core'],
   [1, 'single-crash', 'core'],
   [3, 'yesterday', 'core'],

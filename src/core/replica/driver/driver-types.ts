@@ -6,6 +6,7 @@ import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
 import type { CommitLimit, RaftConfig } from '../../raft/config.ts';
 import type { Input, Ready } from '../../raft/io.ts';
+import type { LeaseView } from '../../raft/lease-view.ts';
 import type { RaftReport, RoleName } from '../../raft/report.ts';
 import type {
   Configuration,
@@ -19,6 +20,7 @@ import type {
 } from '../../raft/types.ts';
 import type { LogStore } from '../../storage/log-store.ts';
 import type { PeerLink, Transport } from '../../transport/transport.ts';
+import type { LeaseSettings } from './leases/read-leases.ts';
 import type { Machine } from './machine.ts';
 
 /** Receives the outcome of a proposal: exactly one call, once. An object, so that the hot path needs no closure. */
@@ -63,6 +65,8 @@ export interface RaftCore {
   readonly quietTicks?: number;
   /** @internal Cheaper than report(). */
   readonly membership?: Configuration;
+  /** @internal Needed for read leases. */
+  readonly leaseView?: LeaseView;
 }
 
 export type CreateCore = (
@@ -190,6 +194,10 @@ export interface DriverOptions {
   readonly events?: DriverEvents;
   readonly createCore?: CreateCore;
   readonly commitGate?: CommitGate | undefined;
+  /** @internal Either all members have it or none. It excludes `commitGate` and `raft.leaseReads`. */
+  readonly readLeases?: LeaseSettings | undefined;
+  /** @internal The cluster format in use. Without it, no read lease is held or granted. */
+  readonly clusterFormat?: () => number;
   /** The wording of messages. Default: the library's. */
   readonly words?: Wording;
 }

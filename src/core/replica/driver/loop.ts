@@ -40,6 +40,7 @@ import { haltError } from './halt-error.ts';
 import { Intake, overloaded, randomStart } from './intake.ts';
 import { LeaderChanges } from './leader-changes.ts';
 import { leaderUnreachableError } from './leader-link.ts';
+import { type LeaseCore, ReadLeases } from './leases/read-leases.ts';
 import type { ClosingSnapshot } from './machine.ts';
 import { Outgoing } from './outgoing.ts';
 import { OverloadRejections } from './overload-rejections.ts';
@@ -56,6 +57,7 @@ import { Transfer } from './transfer.ts';
 /** Work beyond this many rounds continues in the next turn. */
 const ROUNDS_PER_TURN_MAX = 64;
 const SWEEP_MS = 50;
+const NO_READER: ReadSink = { ready() {}, failed() {} };
 
 export class Loop implements TransportEvents {
   readonly core: RaftCore;
@@ -67,6 +69,7 @@ export class Loop implements TransportEvents {
   readonly #tracker: ProposalTracker;
   readonly #intake: Intake;
   readonly #reads: ReadRounds;
+  readonly #leases: ReadLeases | undefined;
   readonly #refusedReads: OverloadRejections;
   readonly #applier: Applier;
   readonly #snapshots: Snapshots;
@@ -106,14 +109,24 @@ export class Loop implements TransportEvents {
     const createCore = options.createCore ?? ((c, s, a) => new Raft(c, s, a));
     const electionMs = raft.electionTicks * tickMs;
     this.#appliedIndex = machine.applied.index;
-    const { commitGate } = options;
-    const config = { ...raft, tickMs, commitLimit: commitGate?.commitLimit };
-    const core = createCore(config, state, this.#appliedIndex);
+    const { commitGate, readLeases, clusterFormat = () => 0 } = options;
+    // The leader asks for the limit after any input.
+    const limitRose = () => this.step({ kind: 'tellCommit', index: core.untoldCommit });
+    this.#leases =
+      readLeases &&
+      new ReadLeases(readLeases, {
+        clock,
+        clusterFormat,
+        limitRose,
+        core: () => core as LeaseCore,
+        serves: () => this.#serves,
+        renew: () => this.read(NO_READER),
+      });
+    const config = { ...raft, tickMs, commitLimit: (commitGate ?? this.#leases)?.commitLimit };
+    const core: RaftCore = createCore(config, state, this.#appliedIndex);
     this.core = core;
     this.#startTerm = Math.max(1, core.currentTerm);
-    // The leader asks for the limit after any input.
-    if (commitGate)
-      commitGate.limitRose = () => this.step({ kind: 'tellCommit', index: core.untoldCommit });
+    if (commitGate) commitGate.limitRose = limitRose;
     const tracker = new ProposalTracker(limits, this.#appliedIndex);
     this.#tracker = tracker;
     this.#intake = new Intake(
@@ -226,6 +239,7 @@ export class Loop implements TransportEvents {
   /** Nothing is sent or written afterwards, and all waiting calls fail. */
   halt(reason: (outcome: Outcome) => KontikiError): void {
     this.#halted = true;
+    this.#leases?.stop();
     this.#ticks.stop();
     this.#presence.stop();
     this.#commitNotifier.stop();
@@ -267,6 +281,13 @@ export class Loop implements TransportEvents {
 
   get isCutOff(): boolean {
     return this.#presence.isCutOff;
+  }
+
+  /** Whether the state is whole, and calls are served. */
+  get #serves(): boolean {
+    const { lacksState, isRebuilding, restoring } = this.#applier;
+    if (lacksState || isRebuilding || restoring) return false;
+    return !this.#halted && this.service.refusal === null;
   }
 
   get isScheduled(): boolean {
@@ -408,6 +429,7 @@ export class Loop implements TransportEvents {
         this.#diverged.onMessage(message);
         this.#intake.heardFrom(message.from);
         this.#presence.heardFrom(message.from);
+        this.#leases?.received(message);
         const refusal = this.#backpressure.refusal(message, this.core.currentTerm);
         if (refusal === null) this.core.step({ kind: 'receive', message });
         else this.#outgoing.add([refusal]);
@@ -512,6 +534,7 @@ export class Loop implements TransportEvents {
     try {
       this.#ticks.wake();
       hasMore = this.#runRounds();
+      this.#leases?.publish();
       this.#options.store.flush();
     } catch (error) {
       this.#failInternally(error);
@@ -549,6 +572,7 @@ export class Loop implements TransportEvents {
     const read = this.#reads.nextRequest(now);
     if (read === 0) return;
     if (this.#options.raft.leaseReads) this.#ticks.catchUpForRead();
+    this.#leases?.asking(read);
     this.core.step({ kind: 'readIndex', read });
   }
 
@@ -566,7 +590,8 @@ export class Loop implements TransportEvents {
 
   #processReady(ready: Ready, now: number): void {
     if (ready.halt !== null) return this.#fail(haltError(ready.halt, this.#options.words));
-    const { receipts, reads, messages, snapshotReads, snapshotWrites } = ready;
+    const messages = this.#leases?.prepare(ready) ?? ready.messages;
+    const { receipts, reads, snapshotReads, snapshotWrites } = ready;
     const { sender, receiver } = this.#snapshots;
     for (let i = 0; i < receipts.length; i++) this.#tracker.receipt(receipts[i]!);
     this.#outgoing.add(messages);

@@ -11,7 +11,8 @@ import { currentRequest } from '../../sqlite/drivers/with-request.ts';
 import { database, sqliteDatabase, withRequest } from '../../sqlite/index.ts';
 import { Service, settingsOf } from './service.ts';
 
-const cluster = await devCluster(1, { machine: () => sqliteDatabase() });
+// Without leases, each linearizable read has a barrier that a test can count.
+const cluster = await devCluster(1, { machine: () => sqliteDatabase(), leaseReads: false });
 afterAll(() => cluster.close());
 new Service(cluster.nodes[0]!, settingsOf({}));
 

@@ -3,6 +3,7 @@
 import { isMember } from '../../../core/raft/quorum.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { Propose } from '../../../shared/coordination/host.ts';
+import { LeasedReads } from '../transactions/leased-reads.ts';
 import { Writer, type WriterHost } from '../transactions/writer.ts';
 import type { PartInputs } from './part.ts';
 
@@ -30,6 +31,7 @@ export function writerFor(inputs: Inputs): Writer | null {
     ...inputs,
     machine: () => machine.user,
     keys: () => machine.tables.keys,
+    lease: new LeasedReads(driver, machine),
     hasWork: () => driver.hasWork === true,
     logWritten: () => driver.logWritten?.() ?? null,
     hasLeader: () => driver.leader !== 0,

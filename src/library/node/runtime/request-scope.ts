@@ -5,7 +5,7 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
-import type { Reader, ReadOwner } from '../transactions/result-queue.ts';
+import { type Reader, type ReadOwner, TASK_MS_MAX } from '../transactions/result-queue.ts';
 import { currentTask, type Task } from '../transactions/tasks.ts';
 import { type Writer, writerOf } from '../transactions/writer.ts';
 import type { KontikiNode } from './node.ts';
@@ -15,8 +15,6 @@ import type { KontikiNode } from './node.ts';
  * which may be late on a busy node.
  */
 const AGE_MS_MAX = 1000;
-/** Local reads resolve at once, so a loop over them would keep the node from its timers and messages. */
-const TASK_MS_MAX = 20;
 
 interface Admission {
   /** Whether the queue of results has accepted a call of the request. */
@@ -45,6 +43,7 @@ export class RequestScope<M extends AnyStateMachine> {
     group: new Set(),
     barriers: new Set(),
     writes: () => this.#writes,
+    hasResult: () => this.#endsAt !== Infinity,
     timeoutMs: () => this.#admission.timeoutMs,
   };
   #writes = 0;
@@ -72,10 +71,9 @@ export class RequestScope<M extends AnyStateMachine> {
 
   async read<T>(query: (machine: M) => T, reader: Reader<M> = this.node): Promise<T> {
     const { results } = this.#writer;
-    const { barriers, writes, timeoutMs } = this.#owner;
     this.#admit();
     if (!this.#isValid)
-      return this.#follow(results.read(reader, query, { barriers, writes, timeoutMs }));
+      return this.#follow(results.read(reader, query, { ...this.#owner, group: undefined }));
     // A queue or a loader makes the reads of newer requests in this scope.
     if (!this.#isLinearizable && this.#followsResult && results.coversAllRequests)
       return this.node.localRead(query);

@@ -25,6 +25,7 @@ import type {
   VerifiedBackup,
 } from '../../../core/replica/backup-location.ts';
 import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
+import type { LeaseForm } from '../../../core/replica/driver/leases/read-leases.ts';
 import type { BookkeepingChanges } from '../../../core/replica/driver/machine.ts';
 import type { MemberInfo } from '../../../core/replica/members/members.ts';
 import type { NodeReport } from '../../../core/replica/replica.ts';
@@ -60,6 +61,7 @@ export interface WorkerSettings
   /** Whether the service's thread has a backup store. */
   readonly hasBackupLocation: boolean;
   readonly isDurable: boolean;
+  readonly leaseForm: LeaseForm | undefined;
 }
 
 export type Names = ReadonlyMap<string, Uint8Array>;

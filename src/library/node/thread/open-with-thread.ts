@@ -9,6 +9,7 @@ import { ELECTION_MS, peerList, REQUEST_TIMEOUT_MS } from '../../../core/replica
 import { describeMachine } from '../interfaces/description.ts';
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
+import { leaseFormOf } from '../open/lease-form.ts';
 import {
   backupPartsFor,
   createNodeOn,
@@ -43,6 +44,7 @@ export async function openWithThread<M extends AnyStateMachine>(
     logsWarnings: logger?.warn !== undefined,
     hasBackupLocation: backupLocation !== undefined,
     isDurable: state !== null,
+    leaseForm: leaseFormOf(options),
     imports: importSource?.name,
   });
   const { rpc } = thread;

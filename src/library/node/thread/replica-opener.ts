@@ -33,7 +33,7 @@ export class ReplicaOpener implements OpeningCalls {
   }
 
   async open(): Promise<void> {
-    const { rpc, settings, surroundings, kinds } = this.#parts;
+    const { rpc, status, settings, surroundings, kinds } = this.#parts;
     const { logsWarnings, hasBackupLocation, isDurable, imports, ...options } = settings;
     const log: Log = (level, message) => rpc.notify('log', level, message);
     const source = imports === undefined ? undefined : importSourceProxy(rpc, imports);
@@ -51,7 +51,7 @@ export class ReplicaOpener implements OpeningCalls {
           logger: logsWarnings ? { warn: (message: string) => log('warn', message) } : {},
           backupLocation: hasBackupLocation ? backupLocationProxy(rpc) : undefined,
         },
-        { ...surroundings, signal: this.#cancelled.signal },
+        { leaseCell: status.leaseCell, ...surroundings, signal: this.#cancelled.signal },
         log,
       );
     } catch (error) {

@@ -171,6 +171,10 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     return this.#rpc.hasUnsent;
   }
 
+  get leaseCell(): NodeDriver['leaseCell'] {
+    return this.#isOver ? undefined : this.#thread.status.leaseCell;
+  }
+
   get history(): History | undefined {
     return this.#log.history;
   }

@@ -2,6 +2,7 @@
 // of the last one that it had a message about.
 
 import type { NodeId, Term } from '../../../core/raft/types.ts';
+import { LEASE_CELL_BYTES, LeaseCell } from '../../../core/replica/driver/leases/lease-cell.ts';
 
 /** Clocks that both threads read alike. */
 export interface SharedClocks {
@@ -32,19 +33,22 @@ const UPDATE_COUNT = 6;
 const FORMATS = 7;
 const CLUSTER = 8;
 const FIELDS = 9;
+const FIELDS_BYTES = FIELDS * BigInt64Array.BYTES_PER_ELEMENT;
 
 export class SharedStatus {
   readonly memory: SharedArrayBuffer;
+  readonly leaseCell: LeaseCell;
   readonly #fields: BigInt64Array;
   readonly #clocks: SharedClocks;
 
   /** @param memory The buffer created by the other thread. */
   constructor(
     clocks: SharedClocks,
-    memory = new SharedArrayBuffer(FIELDS * BigInt64Array.BYTES_PER_ELEMENT),
+    memory = new SharedArrayBuffer(FIELDS_BYTES + LEASE_CELL_BYTES),
   ) {
     this.memory = memory;
-    this.#fields = new BigInt64Array(memory);
+    this.leaseCell = new LeaseCell(clocks, memory, FIELDS_BYTES);
+    this.#fields = new BigInt64Array(memory, 0, FIELDS);
     this.#clocks = clocks;
   }
 

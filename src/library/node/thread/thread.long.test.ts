@@ -86,16 +86,16 @@ test('a node with its replica in another thread does all that others do', async 
 
 test("a follower's thread wakes for its status less often than a leader's, until it leads", async () => {
   const { cluster, leader, others } = await founded(1, 2, 3);
-  const updatesIn60Ms = async (node: Node) => {
+  const updatesIn120Ms = async (node: Node) => {
     cluster.statusUpdates.length = 0;
-    await cluster.clock.advance(60);
+    await cluster.clock.advance(120);
     return cluster.statusUpdates.filter(id => id === node.id).length;
   };
   await cluster.clock.advance(100);
-  expect([await updatesIn60Ms(leader), await updatesIn60Ms(others[0]!)]).toEqual([15, 5]);
+  expect([await updatesIn120Ms(leader), await updatesIn120Ms(others[0]!)]).toEqual([30, 5]);
   leader.driver.kill();
   await cluster.clock.until(() => others.some(node => node.isLeader));
-  expect(await updatesIn60Ms(others.find(node => node.isLeader)!)).toBeGreaterThanOrEqual(15);
+  expect(await updatesIn120Ms(others.find(node => node.isLeader)!)).toBeGreaterThanOrEqual(30);
 });
 
 test('the state comes back from a snapshot and the log, without a command that broke it', async () => {

@@ -6,6 +6,7 @@
 
 import { type Clock, pause } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
+import type { LeasedReads } from './leased-reads.ts';
 import { NodePriority, type NodeWork } from './node-priority.ts';
 import { inOwnTask, type Task } from './tasks.ts';
 
@@ -19,9 +20,14 @@ const WAITING_MAX = 100_000;
  */
 const LATE_MS = 1000;
 const GROWTH_MAX = 1000;
+/** Local reads resolve at once, so a loop over them would keep the node from its timers and messages. */
+export const TASK_MS_MAX = 20;
+/** The same limit for reads under a lease as a count, because the clock of a test may stand still within a task. */
+const TASK_READS_MAX = 100;
 
 export interface ResultHost extends NodeWork {
   readonly clock: Clock;
+  readonly lease?: LeasedReads | undefined;
   machine(): unknown;
   /** Returns a number that changes whenever the local state may have become older than an earlier read has found it. */
   epoch(): number;
@@ -30,6 +36,8 @@ export interface ResultHost extends NodeWork {
 export interface Reader<M> {
   read<T>(query: (machine: M) => T): Promise<T>;
   localRead<T>(query: (machine: M) => T): T;
+  /** The read begins a transaction, whose guarantees do not depend on clocks. So it uses no lease. */
+  readonly needsQuorum?: boolean;
 }
 
 /** Queries that have passed their barrier. They run together, so that no write comes between them. */
@@ -37,9 +45,11 @@ export type QueryGroup = Set<() => void>;
 
 /** The request scope that makes a read. */
 export interface ReadOwner {
-  readonly group?: QueryGroup;
+  readonly group?: QueryGroup | undefined;
   /** The number of writes that the request has called. */
   writes(): number;
+  /** Whether the request has had a result. Until then it follows none, even if a queue makes its read in another's task. */
+  hasResult(): boolean;
   /** The barriers of the request that have not passed. Each settles after its query, if a write follows that. */
   readonly barriers: Set<Promise<unknown>>;
   /** The longest wait in the queue after which the read still gets its result. The value may rise while the read waits. */
@@ -66,6 +76,8 @@ export class ResultQueue {
   #waitsForNode = false;
   /** The start of the running task, if it has delivered a result. */
   #deliveredAt: number | null = null;
+  /** The reads that may still follow that result under a lease. A write ends them, so that no later read overtakes it. */
+  #leasedReadsLeft = 0;
   #turnBeganAt: number | null = null;
   /** The time that this turn has spent on queries that ran at their barrier instead of at their delivery. */
   #earlyMs = 0;
@@ -120,6 +132,7 @@ export class ResultQueue {
     return new Promise((resolve, reject) => {
       this.#checkRoom();
       this.#writesCalled += 1;
+      this.#leasedReadsLeft = 0;
       run().then(
         result => this.#add(() => resolve(result)),
         error => this.#add(() => reject(error)),
@@ -136,6 +149,8 @@ export class ResultQueue {
       this.#checkRoom();
       const host = this.#host;
       const group = owner?.group;
+      const leased = reader.needsQuorum ? null : this.#readUnderLease(owner);
+      if (leased === 'now') return resolve(reader.localRead(query));
       const writes = this.#writesCalled;
       const ownWrites = owner?.writes();
       const requests = this.#requestsBegun;
@@ -164,6 +179,11 @@ export class ResultQueue {
         if (answer !== null) answer();
         else resolve(this.read(reader, query, owner));
       };
+      if (leased === 'queued') {
+        // The query runs at once, so that no write that is called later overtakes it.
+        runLocally();
+        return this.#add(deliver);
+      }
       const passed = (machine: M): void => {
         // A devCluster() may have moved the read to another node.
         const isHere = machine === host.machine();
@@ -190,6 +210,23 @@ export class ResultQueue {
       );
       owner?.barriers.add(barrier);
     });
+  }
+
+  /**
+   * Decides when a read under the lease gets its result; null if it needs a barrier. One that directly follows a
+   * result continues that task. Any other waits for a task of its own. It can't be refused once it has run, so a queue that
+   * is behind takes none.
+   */
+  #readUnderLease(owner: ReadOwner | undefined): 'now' | 'queued' | null {
+    const { clock, lease } = this.#host;
+    // It would overtake an earlier read of its request.
+    if (lease === undefined || this.#isClosed || owner?.barriers.size || owner?.group?.size)
+      return null;
+    const deliveredAt = this.#deliveredAt;
+    const followsResult = deliveredAt !== null && clock.now() - deliveredAt <= TASK_MS_MAX;
+    if (followsResult && owner?.hasResult() !== false && this.#leasedReadsLeft-- > 0)
+      return lease.admits(true) ? 'now' : null;
+    return this.#delayMs() <= TURN_MS && lease.admits(false) ? 'queued' : null;
   }
 
   /** Refuses a call before it runs, if the queue is full. */
@@ -248,6 +285,7 @@ export class ResultQueue {
 
   #deliverFirst(now: number): void {
     this.#deliveredAt = now;
+    this.#leasedReadsLeft = TASK_READS_MAX;
     const first = this.#first!;
     const waitedMs = now - first.since;
     if (waitedMs <= LATE_MS) this.#timelySize = Math.max(this.#timelySize, this.#size);

@@ -21,7 +21,7 @@ import {
 import { type Enclosing, enclosing } from './enclosing.ts';
 import { type Migrator, migratorOf } from './migrator.ts';
 import { Level } from './nesting.ts';
-import { read } from './read.ts';
+import { BEGIN, read } from './read.ts';
 import { ReadTransaction } from './read-transaction.ts';
 import { REPORT_TIMEOUT_MS, type ReportLimits, withinLimits } from './report-limits.ts';
 import { runningTask } from './running-task.ts';
@@ -30,7 +30,6 @@ import { outermostRequest, requestScopeOf } from './with-request.ts';
 
 const RETRY_MS = 50;
 const PROCESS_ATTEMPTS = 5;
-const BEGIN = { sql: 'BEGIN' };
 
 /** Returns the database of a node whose `machine` is sqliteDatabase(). Reads are linearizable, and a single write is a transaction. */
 export function database(source: SqlSource): SqlClient {

@@ -13,6 +13,9 @@ import { openScopeOf } from './enclosing.ts';
 import { nodeOf, type SqlNode } from './sql-client.ts';
 import { requestScopeOf } from './with-request.ts';
 
+/** The read that opens the snapshot of a transaction. */
+export const BEGIN: Pick<Query, 'sql'> = { sql: 'BEGIN' };
+
 /** If `options` are given, the read bypasses the request scope and the queue of results. */
 export async function read<T>(
   source: SqlNode,
@@ -37,10 +40,11 @@ export async function read<T>(
   };
   if (scope !== null || options !== undefined) return source.read(query, options);
   const node = nodeOf(source);
+  const needsQuorum = sql === BEGIN.sql;
   const reader =
-    node === source
+    node === source && !needsQuorum
       ? node
-      : { read: source.read.bind(source), localRead: node.localRead.bind(node) };
+      : { read: source.read.bind(source), localRead: node.localRead.bind(node), needsQuorum };
   const request = requestScopeOf(node);
   return await (request?.read(query, reader) ?? writerOf(node)!.results.read(reader, query));
 }

@@ -2,7 +2,7 @@
 // production code, with a simulated clock, disk, network and random source.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import type { Driver } from '../../../core/replica/driver/driver.ts';
 import type { Machine } from '../../../core/replica/driver/machine.ts';
 import type { Transport } from '../../../core/transport/transport.ts';
@@ -76,6 +76,11 @@ export class Member {
 
   get driver(): Driver | null {
     return this.state === 'running' ? (this.incarnation?.driver ?? null) : null;
+  }
+
+  /** The index at which the node's lease lets it read now; Infinity without a valid lease. */
+  get leaseIndex(): LogIndex {
+    return this.incarnation?.driver?.leaseCell?.readIndex ?? Number.POSITIVE_INFINITY;
   }
 
   get machine(): Machine | null {

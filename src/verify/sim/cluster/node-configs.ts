@@ -110,13 +110,16 @@ export class NodeConfigs {
     const chance = Prng.stream(this.#seed, 'settings', id);
     const factor = () => (classes.includes('settings') ? chance.pick([0.25, 1, 4]) : 1);
     return {
-      heartbeatMs: tickMs * heartbeatTicks,
+      // That plan has the default interval, with its slower heartbeats at rest.
+      ...(!this.#plan.readLeases && { heartbeatMs: tickMs * heartbeatTicks }),
       electionMs: tickMs * this.#cluster.electionTicksOf(id),
       requestTimeoutMs: Math.round(requestTimeoutMs * Math.max(0.5, factor())),
       snapshotCount: Math.max(1, Math.round(snapshotCount * factor())),
       trailingEntries: Math.round(trailingEntries * factor()),
       // As in the middle of a rollout that changes the option.
-      leaseReads: leaseReads && !(this.#plan.crashHints && chance.chance(0.3)),
+      ...(!this.#plan.readLeases && {
+        leaseReads: leaseReads && !(this.#plan.crashHints && chance.chance(0.3)),
+      }),
     };
   }
 }

@@ -15,6 +15,7 @@ import { Prng } from '../time/prng.ts';
 import type { World } from '../time/world.ts';
 import type { FaultClass, FaultRecord, Plan } from '../types.ts';
 import { DiskRollbacks } from './disk-rollbacks.ts';
+import { strikeHolder } from './holder-faults.ts';
 import { allPairs, drawPartition, NetworkFaults } from './network-faults.ts';
 import type { Operator } from './operator.ts';
 import { ReusedIds } from './reused-ids.ts';
@@ -206,6 +207,8 @@ export class Faults {
         return this.#parts.operator.campaign(chance);
       case 'close':
         return this.#close(chance);
+      case 'leaseHolder':
+        return strikeHolder(this.#parts, this.#network, chance);
       case 'move':
         return this.#move(chance);
       default:
@@ -327,7 +330,8 @@ export class Faults {
   /** Makes a monotonic clock jump ahead. Skipped with lease reads, which assume that clocks do not jump. */
   #stepClock(chance: Prng): string | null {
     const member = this.#pickLiving(chance);
-    if (member === null || this.#parts.plan.leaseReads) return null;
+    const { leaseReads, readLeases } = this.#parts.plan;
+    if (member === null || leaseReads || readLeases) return null;
     const us = chance.heavyTail(2 * this.#electionUs);
     member.incarnation!.clock.step(us / 1000);
     return `node ${member.id} jumps ${ms(us)}`;

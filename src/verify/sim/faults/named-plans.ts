@@ -100,6 +100,35 @@ const STORED: Partial<Plan> = {
   trailingEntries: 10,
 };
 
+/** Pages and a few writes on nodes with the default timing. Each node has a lease for most of the time. */
+const READ_LEASES: Partial<Plan> = {
+  readLeases: true,
+  transactions: true,
+  durableMachine: true,
+  tickMs: 20,
+  heartbeatTicks: 5,
+  durationMs: 8000,
+  faultEveryMs: 400,
+  operationsPerSecond: 100,
+  clients: 20,
+  classes: [
+    'leaseHolder',
+    'leaseHolder',
+    'leaseHolder',
+    'leaseHolder',
+    'transfer',
+    'membership',
+    'crash',
+    'close',
+    'reset',
+    'clog',
+    'lostDisk',
+    'lostState',
+    'clock',
+    'snapshot',
+  ],
+};
+
 export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan>>> = {
   usual: stack => ({ ...USUAL, operationsPerSecond: stack === 'kv' ? 50 : 10 }),
   yesterday: () => YESTERDAY,
@@ -125,6 +154,7 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
     operationsPerSecond: 15,
     clients: 8,
   }),
+  'read-leases': () => READ_LEASES,
   declared: () => ({ declared: true }),
   crashes: () => ({ crashHints: true }),
   production: () => ({ servers: true }),

@@ -1,7 +1,12 @@
 // The simulated operator: adds and removes nodes, replaces dead ones and transfers leadership. It acts on a leader's
 // report, which may be stale.
 
-import { type ConfigChange, type Configuration, NO_DATA } from '../../../core/raft/types.ts';
+import {
+  type ConfigChange,
+  type Configuration,
+  NO_DATA,
+  type NodeId,
+} from '../../../core/raft/types.ts';
 import type { ProposalSink, ReadSink } from '../../../core/replica/driver/driver-types.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';
@@ -83,11 +88,13 @@ export class Operator implements ProposalSink, ReadSink {
     if (changes !== null) this.propose(member, changes);
   }
 
-  transfer(chance: Prng): string | null {
+  /** @param avoided The target is another voter than these, if there is one. */
+  transfer(chance: Prng, avoided: readonly NodeId[] = []): string | null {
     const leader = this.#parts.cluster.leader();
     if (leader === null) return null;
     const { voters } = leader.driver!.report().raft.config;
-    const to = chance.pick(voters);
+    const others = voters.filter(id => !avoided.includes(id));
+    const to = chance.pick(others.length > 0 ? others : voters);
     leader.incarnation!.process.enter(() => {
       this.#parts.hands.transferLeadership(leader, to, this);
     });

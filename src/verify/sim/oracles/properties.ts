@@ -58,6 +58,8 @@ export const PROPERTIES = {
   caughtUp:
     'a member serves local reads only with all that was acknowledged before its data directory was created',
   repair: 'a damaged node keeps its files until its removal as a voter is committed',
+  readLease:
+    'no node commits an entry beyond the index at which a valid lease lets another one read',
   echo: 'an answer confirms only rounds that the leader of its term has begun',
   config: 'the configuration in force is the newest one in the log',
   spec: 'every step is one that the specification allows (check/raft-spec/model.ts)',

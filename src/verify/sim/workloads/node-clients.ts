@@ -159,12 +159,16 @@ export class NodeClients implements ClientPool {
     const text = `text ${number}${ballast(plan, seed, number)}`;
     const command = { ...this.#workload.typeAt(member, number), operation: number, text };
     const session = () => this.#session(incarnation, this.#workload.nodeOf(member)!);
-    const { transactions } = this.#workload;
+    const { transactions, leaseReads } = this.#workload;
     const web = Prng.stream(seed, 'web', number);
+    if (transactions !== null && leaseReads !== null && web.chance(0.97))
+      return web.chance(0.8)
+        ? { kind: 'read', run: node => leaseReads.page(node) }
+        : { kind: 'propose', run: node => transactions.statement(node, command) };
     // With many slow callbacks the lock is never free, so some seeds have few.
     if (transactions !== null && web.chance(Prng.stream(seed, 'web').pick([0, 0.3, 0.95]))) {
       // Lease reads assume that no clock jumps.
-      const render = () => plan.leaseReads || transactions.render(incarnation);
+      const render = () => plan.leaseReads || plan.readLeases || transactions.render(incarnation);
       return web.pick<UserAction>([
         { kind: 'read', run: node => transactions.request(node, null, render) },
         { kind: 'propose', run: node => transactions.request(node, command) },

@@ -2,6 +2,7 @@
 // started as createNode() starts it.
 
 import { KontikiError } from '../../../core/base/errors.ts';
+import type { TraceEvent } from '../../../core/raft/trace.ts';
 import type { ConfigChange, NodeId } from '../../../core/raft/types.ts';
 import type { Driver } from '../../../core/replica/driver/driver.ts';
 import type {
@@ -11,7 +12,11 @@ import type {
 } from '../../../core/replica/driver/driver-types.ts';
 import { jsonCodec } from '../../../library/node/interfaces/state-machine.ts';
 import type { TypedMachine } from '../../../library/node/machine/typed-machine.ts';
-import { openNode } from '../../../library/node/open/open-node.ts';
+import {
+  type Surroundings as NodeSurroundings,
+  type OpenOptions,
+  openNode,
+} from '../../../library/node/open/open-node.ts';
 import type { KontikiNode } from '../../../library/node/runtime/node.ts';
 import { isCalm } from '../calm.ts';
 import { withScanner } from '../careless/program.ts';
@@ -20,12 +25,15 @@ import type { Incarnation, Member } from '../cluster/member.ts';
 import { NodeConfigs } from '../cluster/node-configs.ts';
 import { hasPlace } from '../cluster/replicas.ts';
 import { AddressedNetwork } from '../environment/addressed-network.ts';
+import { simulatedThread } from '../environment/sim-thread.ts';
+import { openInVirtualThread } from '../environment/virtual-thread.ts';
 import { Prng } from '../time/prng.ts';
 import type { ClientParts, ClientPool } from './clients.ts';
 import { CoordinationWorkload } from './coordination.ts';
 import { DurableJournal } from './durable-journal.ts';
 import { Journal, type JournalCommand, JournalInParts, type JournalObserver } from './journal.ts';
 import { JournalModel } from './journal-model.ts';
+import { LeaseReads } from './lease-reads.ts';
 import { MigratingJournal } from './migrating-journal.ts';
 import { NodeClients } from './node-clients.ts';
 import { NodeReaders } from './node-readers.ts';
@@ -62,6 +70,8 @@ export class NodeWorkload implements Workload {
   };
   /** Null unless the plan has transactions. */
   transactions: TransactionCalls | null = null;
+  /** Null unless the plan has read leases. */
+  leaseReads: LeaseReads | null = null;
   readonly #parts: WorkloadParts;
   #surroundings!: Surroundings;
   #wires!: AddressedNetwork;
@@ -98,6 +108,8 @@ export class NodeWorkload implements Workload {
     if (surroundings.plan.classes.includes('founders')) this.#mistakeFounder(surroundings);
     if (surroundings.plan.transactions && surroundings.plan.durableMachine) {
       this.transactions = new TransactionCalls(this.#parts.judge, () => this.#mayBlock);
+      if (surroundings.plan.readLeases)
+        this.leaseReads = new LeaseReads(surroundings, this.#parts.judge, this.model);
       return this.#coordination.turnOff();
     }
     if (!surroundings.plan.migrations || !surroundings.plan.durableMachine) return;
@@ -139,15 +151,22 @@ export class NodeWorkload implements Workload {
     const { process, clock } = incarnation;
     const { id } = member;
     const journal = this.#createJournal(launch);
-    const node = await openNode<AnyJournal>(
+    const { leaseReads } = this;
+    const knowsLeases = leaseReads?.isOfLastRelease(member) === false;
+    const holdsUpgrade = leaseReads
+      ? !knowsLeases
+      : this.transactions?.holdsUpgrade(this.#parts.seed, member);
+    const node = await this.#openNode(
+      launch,
       {
         ...this.#installations.of(member),
+        ...leaseReads?.settingOf(member),
         id,
         machine: plan.careless ? withScanner(journal) : journal,
         ...(plan.careless && { compareMs: 1000 }),
         storage: { open: openStore, openDamaged, machineDirectory: 'db' },
         autoRepair: plan.autoRepair === true,
-        finishUpgrade: !this.transactions?.holdsUpgrade(this.#parts.seed, member),
+        finishUpgrade: !holdsUpgrade,
         transport: {
           create: ({ clusterId, nodeId, address }) => {
             const end = this.#wires.transportFor(process, { clusterId, nodeId, address });
@@ -160,6 +179,7 @@ export class NodeWorkload implements Workload {
       {
         ...{ clock, random: raft.random, createCore, createCalendar: plainCalendar },
         recordLimits: RECORD_LIMITS,
+        ...(!knowsLeases && { leaseCell: null }),
         observeMachine: machine => {
           if (!process.isDead) this.#rollouts?.opened(member, machine);
           if (plan.careless) this.#expectNoFinding(id, machine as TypedMachine<AnyJournal>);
@@ -179,6 +199,22 @@ export class NodeWorkload implements Workload {
     const { seed } = this.#surroundings;
     this.#readers.attach(node, incarnation, Prng.stream(seed, 'reader', member.id, member.starts));
     this.#coordination.attach(node, incarnation, member.starts);
+  }
+
+  #openNode(
+    { member, incarnation }: Launch,
+    options: OpenOptions<AnyJournal>,
+    surroundings: NodeSurroundings,
+  ): Promise<JournalNode> {
+    if (!this.leaseReads?.hasThread(member)) return openNode(options, surroundings);
+    this.#parts.judge.mark('thread');
+    const chance = Prng.stream(this.#parts.seed, 'thread messages', member.id, member.starts);
+    const controls = simulatedThread(incarnation.process, chance, () => this.#mayBlock);
+    return openInVirtualThread(options, surroundings, controls);
+  }
+
+  afterStep(event: TraceEvent): void {
+    this.leaseReads?.afterStep(event);
   }
 
   #expectNoFinding(id: NodeId, machine: TypedMachine<AnyJournal>): void {

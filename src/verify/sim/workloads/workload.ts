@@ -1,6 +1,7 @@
 // The interface of a workload: what clients do, and how their history is checked. The simulated cluster is independent
 // of the state machine, which may be the register machine, the key-value store or a user's own.
 
+import type { TraceEvent } from '../../../core/raft/trace.ts';
 import type { ConfigChange, NodeId } from '../../../core/raft/types.ts';
 import type {
   ProposalSink,
@@ -95,6 +96,8 @@ export interface Workload {
   caughtUp?(nodes: ReadonlySet<NodeId>): boolean;
   /** Extra time to wait for caughtUp(), because the run has slowed the nodes down. */
   catchUpUs?(): number;
+  /** Called after every step of every core. */
+  afterStep?(event: TraceEvent): void;
   /** Judges the history, at the end of a run. */
   finish(): void;
 }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { systemClock } from '../src/core/base/system-clock.ts';
-import { markOf } from '../src/core/raft/marks.ts';
+import { markOf } from '../src/core/raft/extensions/marks.ts';
 import type { Entry } from '../src/core/raft/types.ts';
 import { type BackupStore, backupDirectory, joinCluster } from '../src/library/entry/index.ts';
 import { markName } from '../src/library/node/backups/log/chain.ts';

@@ -24,6 +24,7 @@ import type {
   Term,
 } from './types.ts';
 
+/** Everything that can happen to a replica. Equal inputs in equal order give equal Readys. */
 export type Input =
   /**
    * `missed`: the ticks that passed before this one while the process was paused. They count towards the expiry of
@@ -52,7 +53,7 @@ export type Input =
    */
   | { readonly kind: 'foundFrom'; readonly meta: SnapshotMeta }
   /**
-   * From now on this replica writes `value` as its leadership mark (marks.ts): a safe integer above 0, chosen at random
+   * From now on this replica writes `value` as its leadership mark (extensions/marks.ts): a safe integer above 0, chosen at random
    * for each start. All members must preserve the marks in messages and snapshots.
    */
   | { readonly kind: 'useMark'; readonly value: number }
@@ -201,6 +202,7 @@ export interface Writer {
   readonly mark: number;
 }
 
+/** The effects that the core asks of its driver since the previous Ready. */
 export interface Ready {
   /** The sequence number of this Ready, from 1. Pass it back in `persisted`. */
   readonly number: number;

@@ -8,7 +8,7 @@
 // It knows nothing of roles and messages. Indexes are positions in the whole log, never offsets.
 
 import { assert } from './assert.ts';
-import { Marks } from './marks.ts';
+import { Marks } from './extensions/marks.ts';
 import { PackedEntries } from './packed-entries.ts';
 import type {
   Configuration,
@@ -24,6 +24,7 @@ import type {
 const ENTRY_OVERHEAD_BYTES = 32;
 const NO_ENTRIES: readonly Entry[] = [];
 
+/** The size of an entry for those limits. */
 export function entryBytes(entry: Entry): number {
   return entry.data.length + ENTRY_OVERHEAD_BYTES;
 }
@@ -33,6 +34,7 @@ export interface PlacedConfig {
   readonly config: Configuration;
 }
 
+/** The log of one replica, in memory. Storage gets each change through a Ready. */
 export class Log {
   /** The host asks for a snapshot that reaches this index; 0 if it asks for none. */
   wantedIndex: LogIndex = 0;
@@ -163,7 +165,11 @@ export class Log {
     return this.term(id.index) === id.term;
   }
 
-  /** RV2: later last term wins; with equal terms the longer log (§5.4.1). */
+  /**
+   * Whether a log that ends at `candidate` is at least as up to date as this one: the later last term wins, and with equal
+   * terms the longer log (RV2, §5.4.1). Length alone would not do. A leader that was cut off may have many entries that nobody
+   * committed, and lack the few that its successor has.
+   */
   isUpToDate(candidate: LogId): boolean {
     const own = this.last;
     if (candidate.term !== own.term) return candidate.term > own.term;

@@ -3,11 +3,18 @@
 // configuration that the leader leaves by itself once it is committed (§4.3).
 
 import type { Core, LeaderRole } from './core.ts';
+import { isTransferring } from './extensions/transfer.ts';
 import type { RefusalReason } from './messages.ts';
 import { isJoint, isMember } from './quorum.ts';
-import { appendOwn, isTransferring, syncProgress } from './replication.ts';
-import type { ConfigChange, Configuration, LogId, LogIndex, NodeId } from './types.ts';
-import { NO_NODE } from './types.ts';
+import { appendOwn, syncProgress } from './replication.ts';
+import {
+  type ConfigChange,
+  type Configuration,
+  type LogId,
+  type LogIndex,
+  NO_NODE,
+  type NodeId,
+} from './types.ts';
 
 export interface ChangeRequest {
   readonly changes: readonly ConfigChange[];
@@ -35,6 +42,7 @@ export function bootstrap(core: Core, config: Configuration, data: Uint8Array): 
   core.log.append([{ term: 1, index: 1, kind: 'config', ...plain, config }]);
 }
 
+/** Appends the configuration that the changes lead to, or refuses them. */
 export function changeMembership(
   core: Core,
   role: LeaderRole,
@@ -58,7 +66,8 @@ export function changeMembership(
 
 function refusal(core: Core, role: LeaderRole, request: ChangeRequest): RefusalReason | null {
   if (isTransferring(role)) return 'transferring';
-  // A change may begin only once the leader has committed an entry of its own term (raft-dev, July 2015).
+  // An earlier leader may have begun another change that this log lacks. Each of the two differs from the old configuration in
+  // one voter, but their majorities need not overlap. A commit in this term ensures that the other change can never win.
   if (core.log.commitIndex < role.termStart) return 'notReady';
   if (core.log.configIndex > core.log.commitIndex) return 'changeInProgress';
   if (isJoint(core.membership)) return 'changeInProgress';
@@ -67,6 +76,13 @@ function refusal(core: Core, role: LeaderRole, request: ChangeRequest): RefusalR
     return 'configMismatch';
   }
   return null;
+}
+
+/** Samples the log's end once in each election timeout, by which promotesLaggard() knows how fast the log grows. */
+export function sampleLastIndex(core: Core, role: LeaderRole): void {
+  if (core.tick % core.config.electionTicks !== 0) return;
+  role.previousSampledLast = role.sampledLast;
+  role.sampledLast = core.log.lastIndex;
 }
 
 /** §4.2.1: a new voter that lacks much of the log could stop commits until it has caught up. */

@@ -43,12 +43,12 @@ export interface AppendRequest extends Envelope {
   readonly leaderCommit: LogIndex;
   /**
    * The highest index that the receiver has acknowledged to the sender in this term; 0 if none. A receiver that holds
-   * less has lost data (evidence.ts).
+   * less has lost data (extensions/evidence.ts).
    */
   readonly acknowledged: LogIndex;
   /** Echoed by the reply. Confirms leadership for reads that began before it was sent (§6.4). */
   readonly round: number;
-  /** The marks of the sender's log from `acknowledged` on, mostly just its own; all after a link failure (divergence.ts). */
+  /** The marks of the sender's log from `acknowledged` on, mostly just its own; all after a link failure (extensions/divergence.ts). */
   readonly marks?: readonly Mark[];
   /** Set if the sender may serve lease reads. Its followers then ignore the input `gone`. */
   readonly mayHoldLease?: true;

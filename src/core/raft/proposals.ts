@@ -2,16 +2,18 @@
 // refusal is definite: nothing was appended and nothing will be.
 
 import type { Core, LeaderRole } from './core.ts';
+import { awaitsCommit } from './extensions/deferred-commits.ts';
+import { isTransferring } from './extensions/transfer.ts';
 import type { Input } from './io.ts';
 import { type ChangeOutcome, changeMembership } from './membership.ts';
 import type { ForwardChange, ForwardProposals, ForwardReceipt, RefusalReason } from './messages.ts';
-import { appendProposals, awaitsCommit, isTransferring } from './replication.ts';
-import type { LogId, NodeId, Proposal } from './types.ts';
-import { NO_NODE, ORIGIN } from './types.ts';
+import { appendProposals } from './replication.ts';
+import { type LogId, NO_NODE, type NodeId, ORIGIN, type Proposal } from './types.ts';
 
 type ProposeInput = Extract<Input, { kind: 'propose' }>;
 type ChangeInput = Extract<Input, { kind: 'changeMembership' }>;
 
+/** Appends this node's proposals if it leads, and otherwise forwards them. A Receipt reports the outcome. */
 export function propose(core: Core, input: ProposeInput): void {
   const { batch, proposals } = input;
   if (core.role.kind === 'leader') {
@@ -27,6 +29,7 @@ export function propose(core: Core, input: ProposeInput): void {
   }
 }
 
+/** As propose(), for a change of membership. */
 export function proposeChange(core: Core, input: ChangeInput): void {
   const { batch, changes, data, expectedConfigIndex } = input;
   if (core.role.kind === 'leader') {

@@ -1,26 +1,41 @@
-// One replica. Inputs go in through step(), effects come out of ready(); io.ts is the contract. This
-// file holds the rules for all servers (Figure 2) and dispatches; the rest is in the modules.
+// One replica. Inputs go in through step(), and effects come out of ready(); io.ts is the contract. This file has the rules for
+// all servers (Figure 2), and passes each input to the file that has its rule.
+//
+// Comments cite rules by the ids of docs/internals/figure-2.md, such as AE3 for the third rule of AppendEntries.
 
+import { handleAppend } from './append-entries.ts';
 import { assert, unreachable } from './assert.ts';
+import { maybeCommit } from './commit.ts';
 import { compact } from './compaction.ts';
 import type { RaftConfig } from './config.ts';
 import { Core, type InflightReady, type LeaderRole, Outbox } from './core.ts';
 import {
   campaign,
-  campaignEarly,
   campaignForTransfer,
   handleVoteReply,
   handleVoteRequest,
-  hearsLeader,
-  ignoresCandidate,
   recordOwnVote,
-  shortenElectionTimeout,
-  useMark,
 } from './election.ts';
-import { halts } from './evidence.ts';
+import { ignoresCandidate, isBoundByLease } from './extensions/check-quorum.ts';
+import { owesCommit } from './extensions/deferred-commits.ts';
+import { useMark } from './extensions/divergence.ts';
+import { campaignEarly } from './extensions/early-election.ts';
+import { halts } from './extensions/evidence.ts';
+import { isConfirmed, renewPromise } from './extensions/lease.ts';
+import { LeaseView } from './extensions/lease-view.ts';
+import { handleMoving, handleUnreachable } from './extensions/link-hints.ts';
+import { hasProposedTerm } from './extensions/pre-vote.ts';
+import { quietTicks, skipTicks } from './extensions/quiet-ticks.ts';
+import {
+  admitEarlyReads,
+  handleReadIndex,
+  handleReadIndexReply,
+  readIndex,
+  releaseReads,
+} from './extensions/read-index.ts';
+import { contact, restartRounds } from './extensions/rounds.ts';
+import { handOverToBest, maybeHandOver, transferLeadership } from './extensions/transfer.ts';
 import type { Halt, Input, Ready } from './io.ts';
-import { forgetRounds, isConfirmed, keepsEarlierPromise } from './lease.ts';
-import { LeaseView } from './lease-view.ts';
 import { bootstrap, isRemoved, maybeLeaveJoint } from './membership.ts';
 import type { AppendRequest, Message, SnapshotRequest } from './messages.ts';
 import {
@@ -32,21 +47,9 @@ import {
 } from './proposals.ts';
 import { isMember } from './quorum.ts';
 import {
-  admitEarlyReads,
-  handleReadIndex,
-  handleReadIndexReply,
-  readIndex,
-  releaseReads,
-} from './read-index.ts';
-import {
-  beginRound,
-  contact,
   flushAppends,
-  handleAppend,
   handleAppendAccepted,
   handleAppendRejected,
-  maybeCommit,
-  owesCommit,
   wantsFlush,
 } from './replication.ts';
 import { type ElectionReport, type RaftReport, reportOf } from './report.ts';
@@ -57,9 +60,8 @@ import {
   handleSnapshotReply,
   handleSnapshotWritten,
 } from './snapshot.ts';
-import { quietTicks, skipTicks, tick } from './time.ts';
+import { tick } from './time.ts';
 import { RECEIVED, TRACE_VERSION, type TraceListener, type TraceState } from './trace.ts';
-import { handOverToBest, maybeHandOver, transferLeadership } from './transfer.ts';
 import {
   type Configuration,
   type Entry,
@@ -73,6 +75,7 @@ import {
   type Term,
 } from './types.ts';
 
+/** The consensus algorithm for one replica, as a function of its inputs. It never waits, reads a clock or touches a disk. */
 export class Raft {
   /** @internal */
   readonly leaseView: LeaseView;
@@ -264,21 +267,29 @@ export class Raft {
       case 'tick':
         skipTicks(core, input.missed ?? 0);
         return tick(core);
-      case 'suspended':
-        if (core.role.kind !== 'leader') return;
-        forgetRounds(core.role);
-        beginRound(core, core.role);
-        return;
       case 'receive':
         return this.#receive(input.message);
       case 'propose':
         return propose(core, input);
+      case 'persisted':
+        return this.#persisted(input.ready);
+      case 'applied':
+        return core.log.appliedTo(input.index);
       case 'changeMembership':
         return proposeChange(core, input);
       case 'found':
         return bootstrap(core, input.config, input.data);
       case 'foundFrom':
         return bootstrapFrom(core, input.meta);
+      case 'snapshotTaken':
+        return compact(core, input.meta, input.obsoleteIndex);
+      case 'snapshotChunk':
+        return handleSnapshotChunk(core, input);
+      case 'snapshotWritten':
+        return handleSnapshotWritten(core, input);
+      // The other inputs belong to extensions.
+      case 'suspended':
+        return restartRounds(core);
       case 'useMark':
         return useMark(core, input.value);
       case 'quarantine':
@@ -295,26 +306,14 @@ export class Raft {
       case 'readIndex':
         return readIndex(core, input.read);
       case 'campaign':
-        // A lease counts on no node campaigning while it hears the leader, this one included.
-        if (keepsEarlierPromise(core)) return;
-        return core.config.leaseReads && hearsLeader(core) ? undefined : campaign(core);
+        return isBoundByLease(core) ? undefined : campaign(core);
       case 'tellCommit':
         if (core.role.kind === 'leader') core.role.commitToAnnounce = input.index;
         return;
-      case 'persisted':
-        return this.#persisted(input.ready);
-      case 'applied':
-        return core.log.appliedTo(input.index);
-      case 'snapshotTaken':
-        return compact(core, input.meta, input.obsoleteIndex);
-      case 'snapshotChunk':
-        return handleSnapshotChunk(core, input);
-      case 'snapshotWritten':
-        return handleSnapshotWritten(core, input);
       case 'moving':
-        return this.#moving(input.peer);
+        return handleMoving(core, input.peer);
       case 'unreachable':
-        return this.#unreachable(input.peer);
+        return handleUnreachable(core, input.peer);
       case 'gone':
         return campaignEarly(core, input.peer);
       default:
@@ -350,6 +349,7 @@ export class Raft {
 
   // -------------------------------------------------------------------------- messages
 
+  /** Fol1: responds to a peer's message, after the checks that all kinds share. */
   #receive(m: Message): void {
     const core = this.#core;
     if (m.to !== core.id || m.from === core.id) return;
@@ -380,7 +380,7 @@ export class Raft {
       case 'appendRejected':
       case 'snapshotReply':
       case 'timeoutNow':
-        // Replies from an older term are ignored.
+        // A reply from an older term answers another candidacy or leadership, and says nothing about this one.
         if (m.term >= core.currentTerm) this.#receiveCurrent(m);
         return;
       default:
@@ -415,12 +415,10 @@ export class Raft {
     }
   }
 
-  /** False when the message is to be ignored altogether. */
+  /** Handles a message with a higher term than this node's. Returns false if it is to be ignored altogether. */
   #adoptTerm(m: Message): boolean {
     const core = this.#core;
-    // §9.6: the term of a pre-vote is only proposed, so it is not adopted.
-    if (m.kind === 'voteRequest' && m.preVote) return true;
-    if (m.kind === 'voteReply' && m.preVote && m.granted) return true;
+    if (hasProposedTerm(m)) return true;
     if (this.#isOutsidersReply(m)) return false;
     // All2: if RPC request or response contains term T > currentTerm: set currentTerm = T, convert
     // to follower (§5.1).
@@ -445,8 +443,7 @@ export class Raft {
   #heardLeader(m: AppendRequest | SnapshotRequest): void {
     const core = this.#core;
     assert(core.role.kind !== 'leader', 'at most one leader is elected in a term (§5.2)');
-    core.heardAtTick = core.tick;
-    if (m.kind === 'append' && !m.mayHoldLease) core.termWithoutLease = m.term;
+    renewPromise(core, m);
     if (core.knownLeader.term !== m.term) core.knownLeader = { term: m.term, id: m.from };
     if (core.role.kind === 'follower') {
       core.role.leader = m.from;
@@ -458,33 +455,9 @@ export class Raft {
     core.becomeFollower(m.term, m.from);
   }
 
-  /** Progress of a large message resets the election timers, but confirms neither reads nor leases. */
-  #moving(peer: NodeId): void {
-    const core = this.#core;
-    if (core.role.kind !== 'leader') {
-      if (core.leader === peer) core.ticksSinceContact = 0;
-      return;
-    }
-    const progress = core.role.progress.get(peer);
-    if (progress === undefined) return;
-    progress.ticksSinceContact = 0;
-    // Do not resend a chunk that is still being transmitted.
-    if (progress.transfer !== null) progress.transfer.idleTicks = 0;
-  }
-
-  #unreachable(peer: NodeId): void {
-    const { role } = this.#core;
-    if (role.kind === 'follower' && role.leader === peer) shortenElectionTimeout(this.#core);
-    if (role.kind !== 'leader') return;
-    const progress = role.progress.get(peer);
-    if (progress === undefined) return;
-    progress.unreachableRound = role.round;
-    // What was in flight is probably lost: find out where the follower is with the next append.
-    if (progress.state === 'replicate') progress.becomeProbe(progress.matchIndex + 1);
-  }
-
   // -------------------------------------------------------------------------- completions
 
+  /** Records that the writes of all Readys up to this one are durable. Only now do they count for a commit or a vote. */
   #persisted(number: number): void {
     const core = this.#core;
     while (core.inflight.length > 0 && core.inflight[0]!.number <= number) {

@@ -1,9 +1,14 @@
-// Both sides of InstallSnapshot (Figure 13, §7). One chunk is in flight at a time, and an interrupted transfer is
-// resumed. The driver does the I/O: the core requests a chunk, sends it, and is notified when one was written.
+// Both sides of InstallSnapshot (Figure 13, §7), for a follower that needs entries which the leader has compacted. One chunk is
+// in flight at a time, and an interrupted transfer is resumed. The driver does the I/O: the core requests a chunk, sends it,
+// and is notified when one was written.
+//
+// A snapshot has only committed entries, so it can replace any part of a log that conflicts with it. But a follower whose log
+// matches the snapshot's last entry keeps the entries after it (IS6). It may have acknowledged them, and the snapshot may be
+// a delayed one.
 
 import type { Core } from './core.ts';
+import { withMarks } from './extensions/marks.ts';
 import type { Input, SnapshotWrite } from './io.ts';
-import { withMarks } from './marks.ts';
 import type { SnapshotReply, SnapshotRequest } from './messages.ts';
 import type { Progress } from './progress.ts';
 import { NO_NODE, type SnapshotMeta } from './types.ts';
@@ -27,6 +32,7 @@ export function requestSnapshotRead(core: Core, progress: Progress, afresh = fal
   core.outbox.snapshotReads.push({ to: progress.id, meta, offset, afresh });
 }
 
+/** Sends the chunk that the driver has read, if the transfer still needs it. */
 export function handleSnapshotChunk(core: Core, chunk: SnapshotChunk): void {
   if (core.role.kind !== 'leader' || core.isQuarantined) return;
   const progress = core.role.progress.get(chunk.to);
@@ -49,6 +55,7 @@ export function handleSnapshotChunk(core: Core, chunk: SnapshotChunk): void {
   core.send(withMarks(m, core.log.marks.from(progress.verifiedIndex)));
 }
 
+/** Continues a transfer at the offset that the follower asks for, or ends it. */
 export function handleSnapshotReply(core: Core, progress: Progress, m: SnapshotReply): void {
   const transfer = progress.transfer;
   if (transfer === null || transfer.meta === null) return;
@@ -77,18 +84,10 @@ export function tickTransfer(core: Core, progress: Progress): void {
   if (transfer.idleTicks >= core.config.electionTicks) requestSnapshotRead(core, progress);
 }
 
-function restartTransfer(core: Core, progress: Progress): void {
+/** Begins a follower's transfer again, with the newest snapshot. */
+export function restartTransfer(core: Core, progress: Progress): void {
   progress.beginTransfer();
   requestSnapshotRead(core, progress);
-}
-
-/**
- * Starts a snapshot transfer to a follower that has lost its state. The follower keeps storing and acknowledging
- * entries meanwhile, because it may be needed for a majority.
- */
-export function replaceState(core: Core, progress: Progress): void {
-  if (progress.transfer !== null || core.log.lacksState) return;
-  restartTransfer(core, progress);
 }
 
 function continues(begun: SnapshotMeta | null, meta: SnapshotMeta): boolean {
@@ -97,6 +96,7 @@ function continues(begun: SnapshotMeta | null, meta: SnapshotMeta): boolean {
 
 // ---------------------------------------------------------------------------- follower
 
+/** The receiver's side of InstallSnapshot: passes the next chunk to the driver, or says which one it expects. */
 export function handleSnapshot(core: Core, m: SnapshotRequest): void {
   // IS1: reply immediately if term < currentTerm.
   if (m.term < core.currentTerm) {
@@ -137,7 +137,7 @@ function expectChunk(core: Core, m: SnapshotRequest): number {
   return core.receiving!.next;
 }
 
-/** The driver has written a chunk, or found the finished file unusable. */
+/** Replies once the driver has written a chunk, or has found the file unusable. Installs a complete snapshot. */
 export function handleSnapshotWritten(core: Core, input: SnapshotWritten): void {
   const { receiving } = core;
   const { from, meta } = input;

@@ -76,7 +76,7 @@ export interface HardState {
   readonly commitIndex: LogIndex;
 }
 
-/** A leadership mark: the position of the entry in which a leader wrote it, and its random value (marks.ts). */
+/** A leadership mark: the position of the entry in which a leader wrote it, and its random value (extensions/marks.ts). */
 export interface Mark extends LogId {
   readonly value: number;
 }

@@ -7,7 +7,7 @@
 //
 // Index and term follow from the run, so a plain command costs two or three bytes beside its data.
 
-import { MARKS_MAX, NO_MARKS } from '../raft/marks.ts';
+import { MARKS_MAX, NO_MARKS } from '../raft/extensions/marks.ts';
 import {
   type Configuration,
   type Entry,

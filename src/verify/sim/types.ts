@@ -181,7 +181,7 @@ export interface Plan {
   readonly commitsTravelAlong: boolean;
   /** A read asks only a quorum at first, as whole nodes always do. */
   readonly readsAskQuorum?: boolean;
-  /** Bare drivers give each leadership a unique mark, as whole nodes always do (raft/marks.ts). */
+  /** Bare drivers give each leadership a unique mark, as whole nodes always do (raft/extensions/marks.ts). */
   readonly marksLeaderships?: boolean;
   /** The most bytes of uncommitted entries that a leader accepts. */
   readonly uncommittedBytesMax: number;

@@ -1,7 +1,7 @@
 // What formats 4 store for comparing histories and answers, byte for byte.
 
 import { expect, test } from 'vitest';
-import { markOf } from '../../../src/core/raft/marks.ts';
+import { markOf } from '../../../src/core/raft/extensions/marks.ts';
 import { ByteReader, ByteWriter } from '../../../src/core/wire/bytes.ts';
 import {
   decodeEntries,

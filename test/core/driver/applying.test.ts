@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'vitest';
-import { markData, markOf } from '../../../src/core/raft/marks.ts';
+import { markData, markOf } from '../../../src/core/raft/extensions/marks.ts';
 import { type Entry, ORIGIN, type SnapshotMeta } from '../../../src/core/raft/types.ts';
 import { Applier } from '../../../src/core/replica/driver/apply/applier.ts';
 import { CONFIG_DATA } from '../../../src/core/replica/driver/apply/apply-batch.ts';

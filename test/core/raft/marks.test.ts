@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { MARKS_MAX, markData } from '../../../src/core/raft/marks.ts';
+import { MARKS_MAX, markData } from '../../../src/core/raft/extensions/marks.ts';
 import { NO_DATA } from '../../../src/core/raft/types.ts';
 import { entry } from '../../support/core-cluster.ts';
 import { at, follower, leader, metaAt, newLeader, Replica } from './replica.ts';

@@ -1,5 +1,5 @@
 // An append names what its receiver has acknowledged, so one that was meant for a member's previous replica would halt
-// the empty replica that replaces it (raft/evidence.ts). The links must not deliver such an append.
+// the empty replica that replaces it (raft/extensions/evidence.ts). The links must not deliver such an append.
 
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NodeCluster } from '../../support/node-cluster.ts';

@@ -1,4 +1,4 @@
-// Slower heartbeats at rest (src/core/raft/rest.ts), on nodes with the default timing.
+// Slower heartbeats at rest (src/core/raft/extensions/rest.ts), on nodes with the default timing.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Message } from '../../../src/core/raft/messages.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'vitest';
-import { markData } from '../../../src/core/raft/marks.ts';
+import { markData } from '../../../src/core/raft/extensions/marks.ts';
 import type { Entry, LogId } from '../../../src/core/raft/types.ts';
 import { LogShape } from '../../../src/core/storage/log/log-shape.ts';
 import * as records from '../../../src/core/storage/log/record.ts';

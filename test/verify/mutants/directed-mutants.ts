@@ -85,7 +85,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a leader counts on its own election timeout, while others have a shorter one',
     edits: [
       {
-        file: 'src/core/raft/lease.ts',
+        file: 'src/core/raft/extensions/lease.ts',
         find: 'Math.min(electionTicks, (promise.patienceMs ?? 0) / tickMs)',
         replace: 'electionTicks',
       },
@@ -139,7 +139,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a leader whose long message is still arriving is taken for dead',
     edits: [
       {
-        file: 'src/core/raft/raft.ts',
+        file: 'src/core/raft/extensions/link-hints.ts',
         find: 'if (core.leader === peer) core.ticksSinceContact = 0;',
         replace: '',
       },
@@ -199,7 +199,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: "a new leader answers a follower's read before it knows what is committed",
     edits: [
       {
-        file: 'src/core/raft/read-index.ts',
+        file: 'src/core/raft/extensions/quorum-reads.ts',
         find: 'm.term !== core.currentTerm || core.log.commitIndex < role.termStart',
         replace: 'm.term !== core.currentTerm',
       },

@@ -10,7 +10,7 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
   loss(
     'loss-unnoticed',
     '§3.8, PAR (FAST 18): a node that lost what it acknowledged goes on voting',
-    'core/raft/evidence.ts',
+    'core/raft/extensions/evidence.ts',
     "return m.kind === 'append' && m.acknowledged > 0 && hasLost(core, m);",
     'return false;',
   ),
@@ -32,7 +32,7 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     ...loss(
       'loss-by-older-leader',
       'a leader of an older term is believed, whose entries a newer one took back',
-      'core/raft/evidence.ts',
+      'core/raft/extensions/evidence.ts',
       '  if (m.term < core.currentTerm) return false;\n',
       '',
     ),
@@ -42,7 +42,7 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     ...loss(
       'late-ack-of-reused-id',
       'tikv/raft-rs#571: a member that is added again is credited with an earlier acknowledgement',
-      'core/raft/replication.ts',
+      'core/raft/extensions/rounds.ts',
       ' || (round !== 0 && round < progress.firstRound)',
       '',
     ),
@@ -88,7 +88,7 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
   loss(
     'lost-state-not-asked-for',
     'a node whose state is damaged votes and stores, and answers never again',
-    'core/raft/replication.ts',
+    'core/raft/append-entries.ts',
     'lacksState: core.log.lacksState,',
     'lacksState: false,',
   ),

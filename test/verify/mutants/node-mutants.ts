@@ -31,7 +31,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     plan: 'crashes',
     edits: [
       {
-        file: 'src/core/raft/election.ts',
+        file: 'src/core/raft/extensions/early-election.ts',
         find: 'if (core.config.leaseReads || core.termWithoutLease !== core.currentTerm) return;',
         replace: 'core.heardAtTick = -Infinity;',
       },

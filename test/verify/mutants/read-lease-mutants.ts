@@ -19,7 +19,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
   planted(
     'holder-reads-at-commit',
     'a holder reads at its commit index, which lags behind that of the leader',
-    'src/core/raft/lease-view.ts',
+    'src/core/raft/extensions/lease-view.ts',
     "role.kind === 'leader' ? log.commitIndex : log.lastIndex",
     'log.commitIndex',
   ),

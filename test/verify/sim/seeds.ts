@@ -81,7 +81,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seed: 5001,
     why: 'a leader that was stopped for a while wakes up and reads under a lease that its clock did not see end',
     broken: 'A-26',
-    undo: [{ file: 'src/core/raft/time.ts', find: 'core.tick += missed;', replace: '' }],
+    undo: [{ file: 'src/core/raft/extensions/quiet-ticks.ts', find: 'core.tick += missed;', replace: '' }],
     plan: {
       ...PLAN,
       durationMs: 3000,
@@ -169,7 +169,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     undo: [
       {
         file: 'src/core/raft/election.ts',
-        find: 'if (m.preVote && m.granted && m.term !== core.currentTerm + 1) return;',
+        find: 'if (isStalePreVote(core, m)) return;',
         replace: '',
       },
     ],
@@ -270,7 +270,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     undo: [
       {
         file: 'src/core/raft/raft.ts',
-        find: 'return core.config.leaseReads && hearsLeader(core) ? undefined : campaign(core);',
+        find: 'return isBoundByLease(core) ? undefined : campaign(core);',
         replace: 'return campaign(core);',
       },
     ],
@@ -465,7 +465,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-26',
     undo: [
       {
-        file: 'src/core/raft/lease.ts',
+        file: 'src/core/raft/extensions/lease.ts',
         find: 'Math.min(electionTicks, (promise.patienceMs ?? 0) / tickMs)',
         replace: 'electionTicks',
       },
@@ -590,7 +590,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seed: 798365971,
     why: "reads waited for the term's first commit, and a write that ended after a pause released them under the old lease",
     broken: 'A-26',
-    undo: [{ file: 'src/core/raft/read-index.ts', find: ' && !hasWaited', replace: '' }],
+    undo: [{ file: 'src/core/raft/extensions/read-index.ts', find: ' && !hasWaited', replace: '' }],
     plan: { theme: 'lease', leaseReads: true, durationMs: 2000, nodes: 3 },
   },
   {

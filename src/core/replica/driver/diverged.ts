@@ -1,4 +1,4 @@
-// Handles a node whose history has diverged from its leader's (raft/divergence.ts): the error for its operator, the
+// Handles a node whose history has diverged from its leader's (raft/extensions/divergence.ts): the error for its operator, the
 // last message (farewell) that it sends to the other members, and their record of it.
 
 import { adviceText } from '../../base/advice/advice.ts';

@@ -6,7 +6,7 @@ import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
 import type { CommitLimit, RaftConfig } from '../../raft/config.ts';
 import type { Input, Ready } from '../../raft/io.ts';
-import type { LeaseView } from '../../raft/lease-view.ts';
+import type { LeaseView } from '../../raft/extensions/lease-view.ts';
 import type { RaftReport, RoleName } from '../../raft/report.ts';
 import type {
   Configuration,

@@ -1,4 +1,4 @@
-// The operator's error messages for the reasons why a replica halts (raft/evidence.ts).
+// The operator's error messages for the reasons why a replica halts (raft/extensions/evidence.ts).
 
 import { adviceText } from '../../base/advice/advice.ts';
 import { LOST_WRITES_ADVICE } from '../../base/advice/stored-data.ts';

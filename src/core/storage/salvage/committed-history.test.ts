@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { entry, voters } from '../../../../test/support/core-cluster.ts';
-import { markData } from '../../raft/marks.ts';
+import { markData } from '../../raft/extensions/marks.ts';
 import { committedHistory } from './committed-history.ts';
 import type { ScannedRecord } from './scan-log.ts';
 

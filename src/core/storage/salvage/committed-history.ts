@@ -1,7 +1,7 @@
 // Reads what the intact parts of a damaged directory are known to have committed, so that it can be compared with the
 // cluster's log before a repair.
 
-import { markOf } from '../../raft/marks.ts';
+import { markOf } from '../../raft/extensions/marks.ts';
 import {
   type Entry,
   type LogId,

@@ -3,7 +3,7 @@
 
 import type { RaftConfig } from '../../../core/raft/config.ts';
 import type { Input, Ready } from '../../../core/raft/io.ts';
-import type { LeaseView } from '../../../core/raft/lease-view.ts';
+import type { LeaseView } from '../../../core/raft/extensions/lease-view.ts';
 import { Raft } from '../../../core/raft/raft.ts';
 import type { RaftReport } from '../../../core/raft/report.ts';
 import type { TraceEvent } from '../../../core/raft/trace.ts';

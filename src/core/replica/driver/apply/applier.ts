@@ -4,7 +4,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import { KontikiError } from '../../../base/errors.ts';
 import { assert } from '../../../raft/assert.ts';
-import { Marks } from '../../../raft/marks.ts';
+import { Marks } from '../../../raft/extensions/marks.ts';
 import type { Entry, LogId, LogIndex, PersistentState, SnapshotMeta } from '../../../raft/types.ts';
 import type { LogStore } from '../../../storage/log-store.ts';
 import type { DriverEvents, DriverLimits, ReplyCodec } from '../driver-types.ts';
@@ -95,7 +95,7 @@ export class Applier {
     has: ({ session, index, term }) => session !== 0 || this.#tracker.awaits(index, term),
   };
   readonly #configs: ConfigHistory;
-  /** The leadership marks (raft/marks.ts) of the applied entries. */
+  /** The leadership marks (raft/extensions/marks.ts) of the applied entries. */
   #marks: Marks;
 
   constructor(

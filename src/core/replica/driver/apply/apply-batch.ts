@@ -2,7 +2,7 @@
 // or refused by their session, and the bookkeeping to commit with them.
 
 import { KontikiError } from '../../../base/errors.ts';
-import { markOf } from '../../../raft/marks.ts';
+import { markOf } from '../../../raft/extensions/marks.ts';
 import type { Entry, LogIndex } from '../../../raft/types.ts';
 import type { ReplyCodec } from '../driver-types.ts';
 import type { BookkeepingChanges, Machine } from '../machine.ts';

@@ -1,7 +1,7 @@
-// The state records the mark of the last leadership that it has applied (raft/marks.ts). The mark detects a state and a
+// The state records the mark of the last leadership that it has applied (raft/extensions/marks.ts). The mark detects a state and a
 // log from different histories, even where index and term agree.
 
-import { isSameMark, Marks } from '../../../raft/marks.ts';
+import { isSameMark, Marks } from '../../../raft/extensions/marks.ts';
 import type { Mark, PersistentState } from '../../../raft/types.ts';
 import type { Machine } from '../machine.ts';
 

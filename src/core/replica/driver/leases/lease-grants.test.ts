@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { LeaseView } from '../../../raft/lease-view.ts';
+import type { LeaseView } from '../../../raft/extensions/lease-view.ts';
 import { LEASE_MS } from './lease-cell.ts';
 import { LeaseGrants } from './lease-grants.ts';
 

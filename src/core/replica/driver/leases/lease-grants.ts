@@ -1,7 +1,7 @@
 // The leader's side of read leases for one term: the leases that it has granted, and the limit that they set to its commits.
 // The rules are numbered as in read-leases.ts.
 
-import type { LeaseView } from '../../../raft/lease-view.ts';
+import type { LeaseView } from '../../../raft/extensions/lease-view.ts';
 import type { LogIndex, NodeId, Term } from '../../../raft/types.ts';
 import { LEASE_MS } from './lease-cell.ts';
 

@@ -26,7 +26,7 @@
 
 import type { Clock, Timer } from '../../../base/clock.ts';
 import type { Ready } from '../../../raft/io.ts';
-import type { LeaseView } from '../../../raft/lease-view.ts';
+import type { LeaseView } from '../../../raft/extensions/lease-view.ts';
 import type { Message } from '../../../raft/messages.ts';
 import type { LogIndex, NodeId, Term } from '../../../raft/types.ts';
 import { LEASE_MS, type LeaseCell, type LeaseEnd, NO_LEASE } from './lease-cell.ts';

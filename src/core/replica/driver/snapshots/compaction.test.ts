@@ -6,7 +6,7 @@ import { JournalDisk, JournalMachine } from '../../../../../test/support/journal
 import { command, noop } from '../../../../../test/support/scripted-core.ts';
 import { scriptedDriver, VOTERS } from '../../../../../test/support/scripted-driver.ts';
 import { KontikiError } from '../../../base/errors.ts';
-import { markData } from '../../../raft/marks.ts';
+import { markData } from '../../../raft/extensions/marks.ts';
 import type { Entry } from '../../../raft/types.ts';
 import { diskFull, StorageError } from '../../../storage/log-store.ts';
 import { HalfAppliedError } from '../errors.ts';

@@ -11,7 +11,7 @@ import { KontikiError } from '../../../base/errors.ts';
 import { Pace } from '../../../base/pace.ts';
 import { assert } from '../../../raft/assert.ts';
 import type { Input } from '../../../raft/io.ts';
-import { isSameMark } from '../../../raft/marks.ts';
+import { isSameMark } from '../../../raft/extensions/marks.ts';
 import { membersOf } from '../../../raft/quorum.ts';
 import type { LogIndex, SnapshotMeta } from '../../../raft/types.ts';
 import { isFull, type LogStore, type SnapshotWriter } from '../../../storage/log-store.ts';

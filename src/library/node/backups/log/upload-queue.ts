@@ -1,6 +1,6 @@
 // The applied entries that a chain still lacks. The queue holds them, because the log may be compacted during an upload.
 
-import { markOf } from '../../../../core/raft/marks.ts';
+import { markOf } from '../../../../core/raft/extensions/marks.ts';
 import type { Entry, LogIndex } from '../../../../core/raft/types.ts';
 import { internalCommandOf } from '../../formats/envelope.ts';
 import { traitsOf } from '../../formats/internal-commands.ts';

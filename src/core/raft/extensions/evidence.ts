@@ -1,13 +1,16 @@
-// Detects violations of Raft's assumptions: that a disk keeps what it has confirmed, and that a node votes once per
-// term. Each append carries the highest index that the receiver has acknowledged to that leader. A node that has less
-// has lost data and must not vote again (§3.8), because its vote could elect a leader that lacks committed entries. A
-// node that finds such evidence halts.
+// Halts a replica that has evidence of lost data.
+//
+// The problem: Raft assumes that a disk keeps what it has confirmed. A node that has lost acknowledged entries could vote for
+// a leader that lacks them (§3.8), and nothing in Figure 2 would notice. So each append carries the highest index that the
+// receiver has acknowledged to that leader, and a node that has less halts. So does one that meets two leaders of a term.
+//
+// Why it is safe: to the others, a halt is a crash. It needs proof, so no delayed or repeated message can cause one.
 
-import type { Core } from './core.ts';
+import type { Core } from '../core.ts';
+import type { Halt } from '../io.ts';
+import type { AppendRequest, SnapshotRequest } from '../messages.ts';
+import type { Rule } from '../trace.ts';
 import { divergenceOf } from './divergence.ts';
-import type { Halt } from './io.ts';
-import type { AppendRequest, SnapshotRequest } from './messages.ts';
-import type { Rule } from './trace.ts';
 
 /** Halts the replica and returns true if this message from a leader proves that it must stop. */
 export function halts(core: Core, m: AppendRequest | SnapshotRequest): boolean {

@@ -1,11 +1,18 @@
-// Leadership transfer (§3.10): the leader stops taking proposals, brings the target up to date, and
-// asks it to campaign at once. If that does not happen within an election timeout it goes on.
+// Leadership transfer (§3.10).
+//
+// The problem: a leader that is to be stopped or removed would leave the cluster without one for an election timeout. So it
+// stops taking proposals, brings its target up to date, and asks it to campaign at once. If the target has not taken over
+// within an election timeout, the leader goes on.
+//
+// Why it is safe: the target wins an ordinary election, as if its timer had fired early. Its voters answer although they hear
+// the leader, which breaks the promise behind a lease. So the leader gives up its lease for the rest of the term.
 
-import type { Core, LeaderRole } from './core.ts';
-import type { Progress } from './progress.ts';
-import type { NodeId } from './types.ts';
-import { NO_NODE } from './types.ts';
+import type { Core, LeaderRole } from '../core.ts';
+import type { Progress } from '../progress.ts';
+import type { NodeId } from '../types.ts';
+import { NO_NODE } from '../types.ts';
 
+/** Begins a transfer to another voter. It replaces one that is in progress. */
 export function transferLeadership(core: Core, role: LeaderRole, to: NodeId): void {
   const { voters } = core.membership;
   if (to === core.id || !voters.includes(to) || role.transferTarget === to) return;
@@ -21,6 +28,7 @@ export function maybeHandOver(core: Core, role: LeaderRole, progress: Progress):
   if (progress.matchIndex === core.log.lastIndex) sendTimeoutNow(core, role, progress.id);
 }
 
+/** Abandons a transfer that has lasted for an election timeout. */
 export function tickTransferOfLeadership(core: Core, role: LeaderRole): void {
   if (role.transferTarget === NO_NODE) return;
   role.transferElapsed += 1;
@@ -35,23 +43,8 @@ export function handOverToBest(core: Core, role: LeaderRole): void {
   if (best !== null) sendTimeoutNow(core, role, best.id);
 }
 
-/**
- * A leader whose state is lost or quarantined transfers leadership to a voter that has state, which replicates the
- * leader's entries first.
- */
-export function transferIfStateLost(core: Core, role: LeaderRole): void {
-  if (!core.avoidsLeading || role.transferTarget !== NO_NODE) return;
-  const best = bestSuccessor(core, role);
-  if (best !== null) transferLeadership(core, role, best.id);
-}
-
-/** Whether the last transfer has timed out although its target had the whole log: the target is down, or declines. */
-export function wasTransferIgnored(role: LeaderRole): boolean {
-  return role.handedOver && role.transferTarget === NO_NODE;
-}
-
 /** The voter with the highest matchIndex, among those that have answered and have state; null if there is none. */
-function bestSuccessor(core: Core, role: LeaderRole): Progress | null {
+export function bestSuccessor(core: Core, role: LeaderRole): Progress | null {
   let best: Progress | null = null;
   for (const id of core.membership.voters) {
     const progress = role.progress.get(id);
@@ -66,4 +59,9 @@ function sendTimeoutNow(core: Core, role: LeaderRole, to: NodeId): void {
   role.handedOver = true;
   role.timeoutNowSent = true;
   core.send({ kind: 'timeoutNow', from: core.id, to, term: core.currentTerm });
+}
+
+/** Whether a transfer is in progress. The leader then takes no proposals, so that its target can catch up. */
+export function isTransferring(role: LeaderRole): boolean {
+  return role.transferTarget !== NO_NODE;
 }

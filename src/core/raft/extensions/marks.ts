@@ -1,18 +1,24 @@
-// Leadership marks. Index and term identify an entry only as long as no disk loses data: a voter restored from an old
-// copy can help to elect a second leader for a term. So each leader writes a random number, its mark, into its first
-// entry. Two logs can diverge only at the start of a leadership, so their marks show where (docs/adr/0023).
+// Leadership marks.
+//
+// The problem: index and term identify an entry only as long as no disk loses data. A voter that is restored from an old copy
+// can help to elect a second leader for a term, and AE2 would then take two different logs for equal. So each leader writes
+// a random number, its mark, into its first entry. Two logs can diverge only at the start of a leadership, so their marks
+// show where (divergence.ts).
+//
+// Why it is safe: a mark is ordinary data in the log. No rule of Figure 2 reads it.
 //
 // A list of marks is in log order and has no gaps. It says nothing about the log before its first mark.
 
-import type { Entry, LogIndex, Mark, PersistentState } from './types.ts';
+import { type Entry, type LogIndex, type Mark, NO_DATA, type PersistentState } from '../types.ts';
 
 /** The newest marks that a replica remembers; older ones are dropped. */
 export const MARKS_MAX = 256;
 export const NO_MARKS: readonly Mark[] = [];
 const MARK_BYTES = 8;
 
-/** The data of a `noop` entry that carries a mark. */
+/** The data of a `noop` entry with this mark; none for 0. */
 export function markData(value: number): Uint8Array {
+  if (value === 0) return NO_DATA;
   const data = new Uint8Array(MARK_BYTES);
   new DataView(data.buffer).setBigUint64(0, BigInt(value), true);
   return data;

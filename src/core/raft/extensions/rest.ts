@@ -1,9 +1,13 @@
-// Slower heartbeats at rest. A heartbeat that has nothing to repair only shows that the leader lives, and the election timeout
-// allows fewer of those. Safety never depends on heartbeats, but a follower campaigns if they are too slow for its timeout.
+// Slower heartbeats at rest.
+//
+// The problem: heartbeats are most of an idle cluster's work. One that has nothing to repair only shows that the leader
+// lives, and the election timeout allows fewer of those.
+//
+// Why it is safe: safety never depends on heartbeats. A follower would only campaign if they were too slow for its timeout.
 // So each follower names the interval that it accepts, and one that names none, as in release 0.13, gets the usual ones.
 
-import type { Core, LeaderRole } from './core.ts';
-import type { AppendAccepted } from './messages.ts';
+import type { Core, LeaderRole } from '../core.ts';
+import type { AppendAccepted } from '../messages.ts';
 
 /** Adds the interval that this node accepts to its acknowledgement. */
 export function offerRest({ config }: Core, ack: AppendAccepted): void {

@@ -1,8 +1,9 @@
-// The facts about a core that read leases need (replica/driver/leases/read-leases.ts). The core does not know these leases.
+// The facts about a core that the followers' read leases need. The driver has those leases, with their problem and their
+// safety argument (driver/leases/read-leases.ts). The core meets them only as a limit on its commits (commit-limit.ts).
 
-import type { Core } from './core.ts';
-import { membersOf } from './quorum.ts';
-import type { LogIndex, NodeId } from './types.ts';
+import type { Core } from '../core.ts';
+import { membersOf } from '../quorum.ts';
+import type { LogIndex, NodeId } from '../types.ts';
 
 export class LeaseView {
   readonly #core: Core;

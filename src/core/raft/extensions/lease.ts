@@ -1,10 +1,19 @@
-// The leader's lease: when a quorum last confirmed its leadership, and until when it has promised to elect no other.
-// Followers confirm heartbeat rounds (§6.4), and each confirmation counts from the start of its round.
+// The leader's lease (§6.4.1), with the setting `leaseReads`. The followers' leases are in driver/leases.
+//
+// The problem: ReadIndex costs each read a round trip. But a follower that has just heard its leader ignores candidates for
+// an election timeout (check-quorum.ts). Once a quorum has answered a round, no other leader can be elected for that long,
+// and the leader may answer reads alone.
+//
+// Why it is safe, if clocks run at nearly the same rate: the leader counts from the start of the round, which is before any
+// follower heard it, and subtracts `leaseDriftPercent`. A follower keeps its promise through a change of term and a restart.
+// Unlike the rest of Raft, this does depend on clocks: a leader whose clock stops unnoticed may serve a stale read. Writes
+// never rely on it.
 
-import type { Core, LeaderRole } from './core.ts';
-import type { Progress } from './progress.ts';
-import { quorumValue } from './quorum.ts';
-import { NO_NODE } from './types.ts';
+import type { Core, LeaderRole } from '../core.ts';
+import type { AppendRequest, SnapshotRequest } from '../messages.ts';
+import type { Progress } from '../progress.ts';
+import { quorumValue } from '../quorum.ts';
+import { NO_NODE } from '../types.ts';
 
 const LONG_AGO = Number.NEGATIVE_INFINITY;
 
@@ -71,4 +80,15 @@ function promisedUntil(core: Core, role: LeaderRole, { promise }: Progress): num
 /** Whether a promise that this node may have made before its start, with `leaseReads`, still binds it. */
 export function keepsEarlierPromise({ config, tick }: Core): boolean {
   return config.hadLeaseReads && tick < config.electionTicks;
+}
+
+/** Adds to an append that its sender may hold a lease, so that the follower starts no early election. */
+export function announceLease(core: Core, append: AppendRequest): void {
+  if (core.config.leaseReads) Object.assign(append, { mayHoldLease: true });
+}
+
+/** Records that this node has heard its leader now. Its promise to elect no other counts from here. */
+export function renewPromise(core: Core, m: AppendRequest | SnapshotRequest): void {
+  core.heardAtTick = core.tick;
+  if (m.kind === 'append' && !m.mayHoldLease) core.termWithoutLease = m.term;
 }

@@ -1,13 +1,22 @@
-// Linearizable reads without a log entry (§6.4): remember the commit index, confirm that no newer
-// leader exists, then let the reader wait until that index is applied.
+// Linearizable reads without a log entry: ReadIndex (§6.4).
+//
+// The problem: a leader can't simply answer from its state. It may have been replaced without knowing, and the new leader
+// may have acknowledged writes. An entry for each read would settle that, but costs a sync on a majority. So the leader
+// notes its commit index, and then confirms with a round of heartbeats that it still leads. The reader waits until its own
+// state machine has applied that index.
+//
+// Why it is safe: a quorum was still in this term after the read began, so no later leader had been elected by then. Every
+// write that was acknowledged before the read was therefore committed by this leader or an earlier one. The noted index
+// covers the earlier ones only once this leader has committed an entry of its own term, so reads wait for that first.
 
-import type { Core, LeaderRole } from './core.ts';
+import type { Core, LeaderRole } from '../core.ts';
+import type { ReadIndexReply, ReadIndexRequest } from '../messages.ts';
+import { quorumValue } from '../quorum.ts';
+import { type LogIndex, NO_NODE, type NodeId } from '../types.ts';
+import { awaitsCommit } from './deferred-commits.ts';
 import { holdsLease } from './lease.ts';
-import type { ReadIndexReply, ReadIndexRequest } from './messages.ts';
-import { quorumHolds, quorumValue } from './quorum.ts';
-import { awaitsCommit, beginQuorumRound, beginRound } from './replication.ts';
-import type { LogIndex, NodeId } from './types.ts';
-import { NO_NODE } from './types.ts';
+import { beginQuorumRound, confirmsLeadership } from './quorum-reads.ts';
+import { beginRound } from './rounds.ts';
 
 /** The read index of a node that can't confirm one. The caller retries with a new number. */
 const UNKNOWN = -1;
@@ -27,17 +36,6 @@ export function handleReadIndex(core: Core, m: ReadIndexRequest): void {
   if (!confirmsLeadership(core, core.role, m)) return admitRead(core, core.role, m.from, m.read);
   core.cite('§6.4', `${m.from} and the leader are a quorum`);
   answer(core, m.from, m.read, core.log.commitIndex);
-}
-
-/**
- * Whether the request can stand in for a round of heartbeats. It shows that its sender was still in this term after the
- * read began. It may be older than any other read, so it counts for no round and no lease.
- */
-function confirmsLeadership(core: Core, role: LeaderRole, m: ReadIndexRequest): boolean {
-  if (m.term !== core.currentTerm || core.log.commitIndex < role.termStart) return false;
-  // After a broken link the sender may have another disk, which only an append reveals.
-  if (!role.progress.get(m.from)?.verifiedIndex) return false;
-  return quorumHolds(core.membership, id => id === core.id || id === m.from);
 }
 
 export function handleReadIndexReply(core: Core, m: ReadIndexReply): void {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { bytes, CoreCluster, voters } from '../../../test/support/core-cluster.ts';
-import { DEFAULTS } from './config.ts';
+import { bytes, CoreCluster, voters } from '../../../../test/support/core-cluster.ts';
+import { DEFAULTS } from '../config.ts';
 
 const TIMEOUT = DEFAULTS.electionTicks;
 const QUARANTINE = { kind: 'quarantine', isQuarantined: true } as const;

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { entry, voters } from '../../../test/support/core-cluster.ts';
-import { DEFAULTS } from './config.ts';
+import { entry, voters } from '../../../../test/support/core-cluster.ts';
+import { DEFAULTS } from '../config.ts';
+import type { AppendRequest, Message } from '../messages.ts';
+import { Raft } from '../raft.ts';
+import { type Entry, ORIGIN } from '../types.ts';
 import { MARKS_MAX, markData, markOf } from './marks.ts';
-import type { AppendRequest, Message } from './messages.ts';
-import { Raft } from './raft.ts';
-import { type Entry, ORIGIN } from './types.ts';
 
 const config = voters(1, 2, 3);
 

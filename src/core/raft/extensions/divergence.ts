@@ -1,19 +1,35 @@
-// Detects that the leader's log and the local log have diverged (docs/adr/0023). Conflicting tails are normal, and AE3
-// repairs them. But two findings are impossible as long as every disk keeps what it has confirmed:
+// Detects that the leader's log and the local log have different histories.
+//
+// The problem: after a disk has lost what it had confirmed, a leader may lack a committed entry. AE3 would then overwrite the
+// last copies of an acknowledged write, and nobody would notice. So a follower compares the leader's marks (marks.ts) with
+// its own before it takes anything, and halts with its data intact (evidence.ts).
+//
+// Why it is safe: conflicting tails are normal, and are left to AE3. A node halts only for two findings, which are
+// impossible as long as every disk keeps what it has confirmed:
 //
 // - the leader lacks an entry that is committed here (Leader Completeness, §5.4.3);
 // - the two logs have different leaders for one term (Election Safety, §5.2).
 
-import type { Core } from './core.ts';
-import type { Divergence, Writer } from './io.ts';
-import type { Log } from './log.ts';
+import { assert } from '../assert.ts';
+import type { Core } from '../core.ts';
+import { appendNoop } from '../election.ts';
+import type { Divergence, Writer } from '../io.ts';
+import type { Log } from '../log.ts';
+import type { AppendRequest, SnapshotRequest } from '../messages.ts';
+import type { LogId, LogIndex, Mark, Term } from '../types.ts';
 import { isSameMark, lacks, markOf, NO_MARKS } from './marks.ts';
-import type { AppendRequest, SnapshotRequest } from './messages.ts';
-import type { LogId, LogIndex, Mark, Term } from './types.ts';
 
 type FromLeader = AppendRequest | SnapshotRequest;
 
-/** Null unless the message proves that there are two histories. */
+/** Sets the leadership mark. A current leader writes it at once, because its term may last for months. */
+export function useMark(core: Core, value: number): void {
+  assert(Number.isSafeInteger(value) && value > 0, 'a mark is a safe integer above 0');
+  if (core.mark !== 0) return;
+  core.mark = value;
+  if (core.role.kind === 'leader') appendNoop(core, core.role);
+}
+
+/** Describes how the sender's history differs from the local one. Null unless the message proves that it does. */
 export function divergenceOf(core: Core, m: FromLeader): Divergence | null {
   const { log } = core;
   const theirs = m.marks ?? NO_MARKS;

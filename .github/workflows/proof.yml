@@ -61,13 +61,14 @@ jobs:
         with:
           go-version: stable
           cache: false
-      # The packages that test/platforms/lab/lab.ts and systemd.ts name, and those of the clients in Python.
+      # The packages that test/platforms/lab/lab.ts and the scenarios name, and those of the clients in Python.
       - run: |
           .ci/install
           apt-get update -qq
           DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
             buildah debootstrap catatonit iproute2 nftables openssl containerd runc containernetworking-plugins \
-            podman netavark aardvark-dns crun qemu-system-x86 e2fsprogs python3-venv strace
+            podman netavark aardvark-dns crun qemu-system-x86 e2fsprogs python3-venv strace \
+            musl-tools busybox-static caddy keepalived
       - run: npm run proof -- "$PART" ${NIGHT:+"$NIGHT"}
         env:
           PART: ${{ matrix.part }}

@@ -109,6 +109,27 @@ jobs:
             org.opencontainers.image.revision=${{ github.sha }}
             org.opencontainers.image.version=${{ needs.names.outputs.version }}
 
+  runtime:
+    needs: [names, check, proof]
+    runs-on: ubuntu-latest
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: docker/login-action@v4
+        with:
+          registry: ghcr.io
+          username: ${{ github.actor }}
+          password: ${{ github.token }}
+      - run: |
+          docker build -f deploy/runtime.Dockerfile -t "$TAG" .
+          docker push "$TAG"
+        env:
+          TAG: ${{ needs.names.outputs.image }}-runtime:${{ needs.names.outputs.version }}
+
   chart:
     needs: [names, image]
     runs-on: ubuntu-latest

@@ -24,10 +24,10 @@ function noticeOf(folder) {
     .filter(file => NOTICE_FILE.test(file))
     .map(read);
   if (texts.length === 0) {
-    if (license !== 'MIT' || !author)
+    if (!['MIT', 'Apache-2.0'].includes(license) || !author)
       throw new Error(`${name} is bundled, but has no licence file`);
     texts.push(
-      `By ${author.name ?? author}, under the MIT licence, whose terms stand in this file.`,
+      `By ${author.name ?? author}, under the ${license} licence, whose terms stand in this file.`,
     );
   }
   return `## ${name} - ${version} (${license})\n\n${texts.join('\n\n')}\n`;

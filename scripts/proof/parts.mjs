@@ -198,6 +198,8 @@ export function proofParts(isNight) {
       deployment: step(120, platform('deployment')),
       'app-chart': step(45, platform('with-disks', 'shop')),
       'run-chart': step(45, platform('with-disks', 'run', 'run-compose', 'run-upgrade')),
+      images: step(45, platform('with-disks', 'image', 'image-compose')),
+      'one-address': step(15, platform('one-address')),
       seats: step(45, platform('with-disks', 'seats', 'corrections', 'compose')),
       chart: step(120, platform('server', 'kubernetes', 'kubernetes-dns-cache')),
       compose: step(30, platform('server', 'compose')),

@@ -105,7 +105,7 @@ export default defineConfig({
       page('Raft', '/guide/learn'),
       page('Server', '/operate/server'),
       page('Library', '/guide/own-state-machine'),
-      page('kontiki run', '/guide/existing-app'),
+      page('kontiki run', '/guide/existing-image'),
       page('Operation', '/operate/deploy'),
       page('Reference', '/reference/glossary'),
       page('Internals', '/architecture'),

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 // The `kontiki` command.
 
+import { withHiddenVariables } from '../core/base/hidden-variables.ts';
 import { nodeVersionProblem } from '../core/base/system-node-version.ts';
 import { exitOnUnhandledSignals } from './terminal/process-one.ts';
 
@@ -27,6 +28,7 @@ exitOnUnhandledSignals(process);
 
 // An older Node could not parse these modules, and would fail before the check above.
 const { runCli } = await import('./app.ts');
-const { argv, env, stdin, stdout, stderr } = process;
+const { argv, stdin, stdout, stderr } = process;
+const env = withHiddenVariables(process.env);
 process.exitCode = await runCli(argv.slice(2), { stdin, process: { stdout, stderr, env } });
 setTimeout(() => process.exit(), LINGER_MS).unref();

@@ -1,5 +1,5 @@
 // The systemd unit, set up with the manual's commands. Needs root on Debian, and the packages in DEBIAN_PACKAGES.
-//   npx tsx test/platforms/systemd.ts [unit] [memory]
+//   npx tsx test/platforms/systemd.ts [unit] [memory] [run]
 // Each scenario is a script in systemd/. `memory` runs in an emulator, because the lab's namespaces enforce no limits.
 
 import assert from 'node:assert/strict';
@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { root } from '../../scripts/lib.mjs';
+import { packageJson, root } from '../../scripts/lib.mjs';
 import { samplesOf } from '../compat/docs/pages.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { step } from './deployment/steps.ts';
@@ -16,7 +16,7 @@ import { step } from './deployment/steps.ts';
 const DEBIAN_PACKAGES = ['systemd', 'qemu-system-x86', 'e2fsprogs', 'openssl'];
 /** Names for the manual's blocks of commands, in their order. */
 const MANUAL_STEPS = ['install', 'start', 'record', 'backups', 'limit'];
-const SCENARIOS = ['unit', 'memory'];
+const SCENARIOS = ['unit', 'memory', 'run'];
 const script = (name: string): string => join(import.meta.dirname, 'lab', name);
 
 const scenarios = process.argv.length > 2 ? process.argv.slice(2) : SCENARIOS;
@@ -45,10 +45,23 @@ function buildSystem(): void {
   mkdirSync(join(opt, 'manual'));
   for (const [i, name] of MANUAL_STEPS.entries())
     writeFileSync(join(opt, 'manual', name), blocks[i]!.text);
+  if (scenarios.includes('run')) addRuntime(opt);
   execFileSync('npm', ['pack', '--silent', '--ignore-scripts', `--pack-destination=${opt}`], {
     cwd: root,
   });
   execFileSync('bash', [script('system-root.sh'), system, process.execPath], { stdio: 'inherit' });
+}
+
+/** The archive, an application without Node, and the commands of the page about `kontiki run`. */
+function addRuntime(opt: string): void {
+  execFileSync('npm', ['run', 'runtime'], { cwd: root, stdio: 'inherit' });
+  const archive = `kontiki-${packageJson().version}-linux-${process.arch}.tar.gz`;
+  cpSync(join(root, 'build', archive), join(opt, archive));
+  const source = join(import.meta.dirname, 'runtime/seats.c');
+  execFileSync('cc', ['-static', '-o', join(opt, 'seats'), source]);
+  const [install, start] = samplesOf(join(root, 'docs/operate/three-machines.md'), 'sh');
+  writeFileSync(join(opt, 'manual/install-run'), install!.text);
+  writeFileSync(join(opt, 'manual/start-run'), start!.text);
 }
 
 /** Boots a copy of the system, and ends it when the scenario has printed its exit code. */

@@ -1,6 +1,6 @@
 // Applications with disks on the real platforms, by the commands of the manual. Arguments choose parts:
-//   npx tsx test/platforms/with-disks.ts shop seats corrections compose run run-compose run-upgrade
-// Needs root, minio, sqlite3, Go and the programs that lab/lab.ts names. After a failure the logs stay.
+//   npx tsx test/platforms/with-disks.ts shop seats corrections compose run run-compose run-upgrade image image-compose
+// Needs root, minio, sqlite3, Go, musl-tools, busybox-static and the programs that lab/lab.ts names. After a failure the logs stay.
 
 import { join } from 'node:path';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
@@ -8,6 +8,7 @@ import { step } from './deployment/steps.ts';
 import { Lab } from './lab/lab.ts';
 import { liveOnCompose } from './with-disks/compose.ts';
 import { liveWithCorrections } from './with-disks/corrections.ts';
+import { buildStockImages, liveFromImage, liveFromImageOnCompose } from './with-disks/image.ts';
 import { buildPocketBase, buildSeats, buildShop } from './with-disks/projects.ts';
 import { liveUnderRun, liveUnderRunOnCompose } from './with-disks/run.ts';
 import { buildUploads, upgradeUploads } from './with-disks/run-upgrade.ts';
@@ -24,6 +25,8 @@ const PARTS = {
   run: { build: buildPocketBase, start: kubernetes(1), live: liveUnderRun },
   'run-compose': { build: buildPocketBase, start: Lab.compose, live: liveUnderRunOnCompose },
   'run-upgrade': { build: buildUploads, start: kubernetes(1), live: upgradeUploads },
+  image: { build: buildStockImages, start: kubernetes(1), live: liveFromImage },
+  'image-compose': { build: buildStockImages, start: Lab.compose, live: liveFromImageOnCompose },
   compose: { build: buildShop, start: Lab.compose, live: liveOnCompose },
 };
 

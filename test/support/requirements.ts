@@ -21,6 +21,7 @@ export const MACHINE_NEEDS: Readonly<Record<string, string>> = {
   'test/library/run/folder/epochs.long.test.ts': 'a disk for temporary files',
   'test/library/run/ports.long.test.ts': 'network namespaces',
   'test/library/run/process-group.long.test.ts': 'process namespaces',
+  'test/platforms/runtime/bare-root.long.test.ts': 'process namespaces',
 };
 
 export const FORBIDS_SKIPS = process.env['KONTIKI_NO_SKIPS'] === '1';

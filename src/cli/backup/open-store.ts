@@ -9,6 +9,7 @@ import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting, usageError } from '../terminal/report.ts';
 import { interruption } from '../terminal/signals.ts';
 import { printable } from '../terminal/table.ts';
+import { bucketClient } from './bucket-client.ts';
 
 interface OpenStore {
   readonly store: BackupStore;
@@ -51,12 +52,7 @@ export async function openStore(location: string, env: Environment): Promise<Ope
       'Set AWS_ENDPOINT_URL and AWS_REGION instead of options.',
       'Backups that were saved to this location are in a folder of that whole name: first move them to PREFIX.',
     ]);
-  const { S3Client } = await import('@aws-sdk/client-s3').catch(() => {
-    throw usageError('a bucket needs the AWS SDK.', ['npm install @aws-sdk/client-s3']);
-  });
+  const client = await bucketClient(env);
   const { backupBucket } = await import('../../library/stores/s3.ts');
-  const client = new S3Client({
-    forcePathStyle: Boolean(env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']),
-  });
   return { store: backupBucket({ client, bucket, prefix }), close: () => client.destroy() };
 }

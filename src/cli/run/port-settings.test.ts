@@ -4,7 +4,13 @@ import { portSettingsOf } from './port-settings.ts';
 
 test('flags may be repeated, variables have commas, and a flag replaces its variable', () => {
   const env = { KONTIKI_TCP: '22:2222, 1883:1884', KONTIKI_ALLOW_PORT: '9100,40000-40010' };
-  expect(portSettingsOf({}, { ...env, KONTIKI_PROXIES: '' })).toEqual({
+  expect(
+    portSettingsOf(
+      {},
+      { ...env, KONTIKI_PORT_VARIABLE: 'A_PORT,server.port', KONTIKI_PROXIES: '' },
+    ),
+  ).toEqual({
+    portVariables: ['A_PORT', 'server.port'],
     portRules: {
       tcp: [
         { port: 22, own: 2222 },
@@ -25,6 +31,9 @@ test('flags may be repeated, variables have commas, and a flag replaces its vari
 });
 
 test.each([
+  ['KONTIKI_PORT_VARIABLE', 'A_PORT=80', 'only the name'],
+  ['KONTIKI_PORT_VARIABLE', '$A_PORT', 'only the name'],
+  ['KONTIKI_PORT_VARIABLE', 'HOST', 'not its port'],
   ['KONTIKI_TCP', '22', 'PORT:OWN'],
   ['KONTIKI_TCP', '0.0.0.0:22:2222', 'PORT:OWN'],
   ['KONTIKI_TCP', '22:70000', 'from 1 to 65535'],

@@ -11,6 +11,7 @@ import { usageError } from '../terminal/report.ts';
 import { parsePort } from '../terminal/values.ts';
 
 export interface PortFlags {
+  readonly portVariable?: readonly string[];
   readonly tcp?: readonly string[];
   readonly allowPort?: readonly string[];
   readonly proxies?: readonly string[];
@@ -19,7 +20,7 @@ export interface PortFlags {
 export function portSettingsOf(
   flags: PortFlags,
   env: Environment,
-): Pick<RunOptions, 'portRules' | 'proxies'> {
+): Pick<RunOptions, 'portVariables' | 'portRules' | 'proxies'> {
   const parsed = <T>(
     given: readonly string[] | undefined,
     [flag, variable]: readonly [string, string],
@@ -33,6 +34,9 @@ export function portSettingsOf(
     }
   };
   return {
+    portVariables: parsed(flags.portVariable, ['--port-variable', 'KONTIKI_PORT_VARIABLE'], all =>
+      all.map(variableNameOf),
+    ),
     portRules: {
       tcp: parsed(flags.tcp, ['--tcp', 'KONTIKI_TCP'], all => all.map(tcpPortOf)),
       allowed: parsed(flags.allowPort, ['--allow-port', 'KONTIKI_ALLOW_PORT'], all =>
@@ -41,6 +45,14 @@ export function portSettingsOf(
     },
     proxies: parsed(flags.proxies, ['--proxies', 'KONTIKI_PROXIES'], proxiesOf),
   };
+}
+
+function variableNameOf(text: string): string {
+  // The text is not shown, because NAME=VALUE may have a secret.
+  if (!/^[a-z_][\w.-]*$/i.test(text))
+    throw new Error('give only the name of a variable, such as ROCKET_PORT');
+  if (text === 'HOST') throw new Error("HOST gets the application's address, and not its port");
+  return text;
 }
 
 function tcpPortOf(text: string): TcpPort {

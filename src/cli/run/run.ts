@@ -5,6 +5,7 @@ import { looksLikeUrl } from '../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../core/base/errors.ts';
 import { checkExpandedOrFound } from '../../core/base/system-unexpanded.ts';
 import { plainValue, wholeValue } from '../../core/base/variables.ts';
+import { collectOrphans } from '../../library/run/process/orphans.ts';
 import type { RunOptions } from '../../library/run/run.ts';
 import { runApplication } from '../../library/run/run.ts';
 import { UnusableState } from '../../library/run/state/run-state.ts';
@@ -20,7 +21,6 @@ import { ELECTION_MS_MIN, parseElectionTimeout } from './election-timeout.ts';
 import { freeBuffersInTime } from './free-buffers.ts';
 import { type PortFlags, portSettingsOf } from './port-settings.ts';
 import { type LogFlags, runLogger } from './run-log.ts';
-import { runUnderInit } from './under-init.ts';
 
 export interface RunFlags extends DataFlags, LogFlags, PortFlags {
   readonly ready: string;
@@ -50,7 +50,7 @@ const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
 const DUPLICATE_MS = 1000;
 
 export function run(this: CliContext, flags: RunFlags, ...command: string[]): Promise<void> {
-  runUnderInit();
+  collectOrphans();
   const { env } = this.process;
   return reporting(this, async () => {
     const settings = settingsOf(flags, env);

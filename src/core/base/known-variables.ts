@@ -17,7 +17,7 @@ export const DISK_VARIABLES = names(`
 /** `kontiki run` reads these beside those of joinCluster(). */
 export const RUN_VARIABLES = names(`
   ALLOW_PORT ALLOW_STORED_PATH BACKUP DATA_DIR DIR ELECTION_TIMEOUT FILE FILE_ONLY IGNORE LOG_FORMAT LOG_LEVEL NAME
-  PEER_CERT_FILE PEER_KEY_FILE PEER_TRUSTED_CA_FILE PROXIES RELEASE TCP`);
+  PEER_CERT_FILE PEER_KEY_FILE PEER_TRUSTED_CA_FILE PORT_VARIABLE PROXIES RELEASE TCP`);
 
 /** The variables of the other commands and of tests, which any process may inherit from a shell. */
 const INHERITED = names(`

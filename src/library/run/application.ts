@@ -30,6 +30,8 @@ import { KEEP_LOCKS, lostLocksText } from './wal/lock-guard.ts';
 export interface CommandSettings {
   readonly command: readonly string[];
   readonly env: NodeJS.ProcessEnv;
+  /** The variables that get the application's port, beside PORT. */
+  readonly portVariables: readonly string[];
   readonly ready: ReadyCheck;
   readonly portRules: PortRules;
 }
@@ -62,7 +64,8 @@ export class LocalApplication implements Application {
     this.port = port;
     this.#attachment = data.attachment();
     this.#uploads = new UploadWatch(port);
-    const variables = { ...env, PORT: String(port), HOST: LOOPBACK[0] };
+    const variables: NodeJS.ProcessEnv = { ...env, HOST: LOOPBACK[0] };
+    for (const name of ['PORT', ...parts.portVariables]) variables[name] = String(port);
     this.#group = new ProcessGroup(command, variables, data.local.recordPath);
     this.exited = this.#group.exited;
     this.ports = new ListeningPorts(parts.portRules, earlier, this, this.#group);

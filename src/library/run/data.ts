@@ -73,7 +73,8 @@ export function dataTaker(settings: DataSettings, context: DataContext): DataTak
   const layout = layoutOf(settings, apart);
   avoidForPrivateSecrets(directory => isInside(targetOf(resolve(directory)), layout.path));
   const paths = { path: layout.path, hasDir: true, databases: layout.databases, dataDir };
-  return { paths, take: () => findEarlierFolder(paths) ?? takeFolder(layout, log) };
+  const nodePaths = [dataDir, backupDirectory ?? []].flat().map(one => targetOf(resolve(one)));
+  return { paths, take: () => findEarlierFolder(paths) ?? takeFolder(layout, nodePaths, log) };
 }
 
 function takeFile(path: string, dataDir: string, log: Log): Data {
@@ -82,11 +83,11 @@ function takeFile(path: string, dataDir: string, log: Log): Data {
   return { local, attachment: () => new FileAttachment(local, others) };
 }
 
-function takeFolder(layout: Layout, log: Log): Data {
+function takeFolder(layout: Layout, nodePaths: readonly string[], log: Log): Data {
   const local = new LocalFolder(layout, log);
   return {
     local,
-    attachment: () => new CheckedAttachment(new FolderAttachment(local, log), local),
+    attachment: () => new CheckedAttachment(new FolderAttachment(local, log), local, nodePaths),
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { isIP } from 'node:net';
 import { invalid, wrongValue } from '../../core/base/check-options.ts';
+import { withHiddenVariables } from '../../core/base/hidden-variables.ts';
 import { hostOf, isLoopback, parseAddress } from '../../core/transport/address.ts';
 import type { DiskMembers } from '../entry/join/disk-members.ts';
 import type { Variables } from '../entry/join/options.ts';
@@ -95,6 +96,6 @@ function readyRequestOf(text: string): ReadyRequest {
 /** The launcher's variables have the peers' secret, and would make a node of an application that uses Kontiki itself. */
 export function childVariables(variables: Variables): Variables {
   return Object.fromEntries(
-    Object.entries(variables).filter(([name]) => !/^\W?KONTIKI_/.test(name)),
+    Object.entries(withHiddenVariables(variables)).filter(([name]) => !/^\W?KONTIKI_/.test(name)),
   );
 }

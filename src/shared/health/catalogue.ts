@@ -602,6 +602,15 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice:
       'Move --dir to a file system such as ext4, one node at a time. If it is on one, run the launcher as root or as the owner of the files, or let the application keep fewer of them open.',
   },
+  FILE_OUTSIDE_FOLDER: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'A file was written to a volume of the container, but outside --dir. It is not replicated, so a failover loses it.',
+    advice:
+      "Set the application's own variable for that path to a place in --dir, and move the files there on the active node. If they may be lost, restart each node with --ignore for their absolute path.",
+  },
   FOLDER_EMPTY: {
     only: 'library',
     severity: 'warning',

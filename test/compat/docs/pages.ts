@@ -21,6 +21,8 @@ export const WITH_OWN_TESTS = [
   'guide/orms',
   'guide/web-app',
   'guide/existing-app',
+  'guide/existing-image',
+  'operate/three-machines',
   'operate/from-preload',
   'guide/payload',
   'operate/deploy-with-disks',

@@ -15,6 +15,10 @@ const OF_MANUAL = samplesOf('docs/operate/deploy-with-disks.md', 'yaml')[0]!.tex
 const OF_REFERENCE = samplesOf('docs/reference/helm-app.md', 'yaml')[0]!.text;
 const OF_EXAMPLE = textOf('examples/seats/values.yaml');
 const RUN = '{ run: true, proxies: none }';
+const [OF_IMAGE, AS_ROOT] = samplesOf('docs/guide/existing-image.md', 'yaml').map(
+  ({ text }) => text,
+);
+const LAUNCHER = 'run: true, proxies: none, launcher: { image: runtime:1, flags: [--ready, 6380] }';
 
 const directory = suiteDirectory();
 
@@ -47,6 +51,7 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     ['the reference', OF_MANUAL + OF_REFERENCE],
     ['the example', OF_EXAMPLE],
     ['kontiki run', samplesOf('docs/operate/deploy-with-disks.md', 'yaml')[1]!.text],
+    ['an unchanged image', OF_IMAGE! + AS_ROOT],
   ])('the values of %s pass the lint, and have at most 15 lines', (_, text) => {
     run('helm', 'lint', '--strict', CHART, ...valuesArgs(text));
     expect(text.trim().split('\n').length).toBeLessThanOrEqual(15);
@@ -106,6 +111,31 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     const [{ readinessProbe, livenessProbe }] = podOf(render(RUN)).spec.containers;
     expect(readinessProbe.httpGet.path).toBe('/_kontiki/ready');
     expect(livenessProbe.httpGet.path).toBe('/_kontiki/live');
+  });
+
+  test("an unchanged image gets the runtime, and the Jobs need none of that image's programs", () => {
+    const objects = render(`{ ${LAUNCHER}, command: [sh, -c], args: ['a $(b)'] }`);
+    const { initContainers, containers, volumes } = podOf(objects).spec;
+    expect(initContainers).toMatchObject([
+      { image: 'runtime:1', volumeMounts: [{ name: 'kontiki' }] },
+    ]);
+    expect(volumes).toContainEqual({ name: 'kontiki', emptyDir: {} });
+    const [{ image, command, args, volumeMounts }] = containers;
+    expect([image, args]).toEqual(['shop:1', undefined]);
+    expect(command).toEqual([
+      '/kontiki/bin/kontiki',
+      'run',
+      '--ready',
+      '6380',
+      '--',
+      'sh',
+      '-c',
+      'a $$(b)',
+    ]);
+    expect(volumeMounts).toContainEqual({ name: 'kontiki', mountPath: '/kontiki', readOnly: true });
+    const jobImages = jobsOf(objects).map(({ spec }) => spec.template.spec.containers[0].image);
+    expect(jobImages).toEqual(['runtime:1', 'runtime:1']);
+    expect(podOf(render(RUN)).spec).not.toHaveProperty('initContainers');
   });
 
   test('the pods start side by side, stop gracefully, and are spread and protected', () => {
@@ -223,6 +253,13 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     ['proxies: none', 'only for `kontiki run`'],
     ['{ run: true, proxies: [none, 10.0.0.1] }', 'must stand alone'],
     ['{ run: true, proxies: [10.0.0.0/33] }', 'no IP address'],
+    [`{ ${LAUNCHER} }`, 'needs `command`'],
+    ['launcher: { image: a }', 'only for `kontiki run`'],
+    ['launcher: { flags: [--ready, /] }', 'needs launcher.image'],
+    [
+      '{ run: true, proxies: none, command: [a], launcher: { image: a, flags: [--ready /] } }',
+      'each word',
+    ],
     ['fullnameOverride: 1shop', 'must begin with a letter'],
   ])('%s is refused', (changes, text) => expect(() => render(changes)).toThrow(text));
 

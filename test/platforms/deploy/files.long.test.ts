@@ -20,6 +20,15 @@ test.runIf(hasProgram('systemd-analyze'))(
   },
 );
 
+test.runIf(hasProgram('systemd-analyze'))('the unit of kontiki run is hardened too', () => {
+  const unit = join(testDirectory(), 'run.service');
+  // systemd checks that the program exists.
+  const text = textOf('deploy/systemd/kontiki-run.service');
+  writeFileSync(unit, text.replace('/opt/kontiki/bin/kontiki', process.execPath));
+  expect(run('systemd-analyze', 'verify', unit)).not.toContain('run.service');
+  run('systemd-analyze', 'security', '--offline=true', '--threshold=20', unit);
+});
+
 test("the server accepts the unit's variables", () => {
   const directory = testDirectory();
   writeFileSync(join(directory, 'secret'), 'x'.repeat(32));
@@ -53,7 +62,12 @@ test.each<readonly [string, RegExp]>([
     'deploy/simulator/job.yaml',
     'docs/operate/kubernetes.md',
     'docs/operate/compose-and-systemd.md',
-  ].map(file => [file, /kontiki:(\d+\.\d+\.\d+)/g] as const),
+    'deploy/runtime.Dockerfile',
+    'deploy/helm/kontiki-app/values.yaml',
+    'docs/guide/existing-image.md',
+    'docs/operate/three-machines.md',
+    'docs/reference/run.md',
+  ].map(file => [file, /(?:kontiki(?:-runtime)?[:-]|KONTIKI_VERSION=)(\d+\.\d+\.\d+)/g] as const),
 ])('%s has the version of package.json', (file, form) => {
   const versions = new Set([...textOf(file).matchAll(form)].map(([, version]) => version));
   expect([...versions]).toEqual([JSON.parse(textOf('package.json')).version]);

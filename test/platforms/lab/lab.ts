@@ -73,6 +73,11 @@ export class Lab implements AsyncDisposable {
     return new Lab(directory, [script('podman.sh'), images]).#ready();
   }
 
+  /** Three machines that each run `program`, with `hosts` as /etc/hosts. Commands in the lab run on their switch. */
+  static machines(directory: string, program: string, hosts: string): Promise<Lab> {
+    return new Lab(directory, [script('machines.sh'), program, hosts]).#ready();
+  }
+
   private constructor(directory: string, command: readonly string[]) {
     ensurePrograms();
     mkdirSync(directory);
@@ -90,6 +95,11 @@ export class Lab implements AsyncDisposable {
     // A command may exit without reading its input.
     running.child.stdin!.on('error', () => {}).end(input);
     return (await running).stdout.trim();
+  }
+
+  /** Before a command, this gives it the lab's mounts too, such as its /etc/hosts. */
+  get withMounts(): string[] {
+    return ['nsenter', '--mount', '--target', this.#pidIn('.')];
   }
 
   /** Runs a command with the network and the mounts of a Kubernetes node, such as `nft` or `ctr`. */

@@ -6,7 +6,7 @@ node=$2
 cd "$1"
 mkdir -p usr/{bin,sbin,lib,lib64,local/{bin,lib}} etc/systemd/system proc sys dev run tmp var/{tmp,lib,log} mnt root
 for name in bin sbin lib lib64; do ln -s usr/$name $name; done
-dpkg -L libc6 bash dash coreutils grep sed util-linux mount passwd openssl systemd libsystemd-shared |
+dpkg -L libc6 bash dash coreutils grep sed tar gzip util-linux mount passwd openssl systemd libsystemd-shared |
   grep '^/' | grep -vE '^/usr/share|^/etc/|gconv|^/(\.|s?bin|lib|lib64)$' >tmp/files
 ldd $(grep bin/ tmp/files) /lib/systemd/systemd "$node" 2>/dev/null | grep -o '=> /[^ ]*' | cut -c4- | sort -u >tmp/libraries
 tar -c --no-recursion -T tmp/files 2>/dev/null | tar -x --keep-directory-symlink

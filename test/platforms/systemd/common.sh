@@ -1,10 +1,11 @@
 # The start of each scenario: helpers, and the settings that the manual leaves to the reader, for a single member.
 set -eu
+unit=${unit:-kontiki}
 trap 'echo "failed: $BASH_COMMAND"' ERR
-trap 'code=$?; [ $code = 0 ] || journalctl -u kontiki -o cat -n 40 || true; echo "the scenario exited with $code"' EXIT
+trap 'code=$?; [ $code = 0 ] || journalctl -u $unit -o cat -n 40 || true; echo "the scenario exited with $code"' EXIT
 
 say() { echo "${SECONDS}s: $*"; }
-unit_has() { [ "$(systemctl show kontiki -p "${1%%=*}")" = "$1" ]; }
+unit_has() { [ "$(systemctl show $unit -p "${1%%=*}")" = "$1" ]; }
 eventually() {
   local deadline=$((SECONDS + 300))
   until "$@"; do [ $SECONDS -lt $deadline ] || return 1; sleep 1; done

@@ -1,6 +1,6 @@
 // A bucket for the pods of a lab: MinIO on the address of the lab's bridge.
 
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { minioAccess } from '../../support/minio.ts';
 import { endWithThisProcess } from '../../support/process-children.ts';
@@ -13,7 +13,7 @@ export function startBucket(lab: Lab, project: string) {
   const { credentials, variables } = minioAccess();
   const linesOf = (values: object) => Object.entries(values).map(pair => pair.join('='));
   // MinIO has a folder for each bucket and object.
-  const data = join(lab.directory, 'minio');
+  const data = mkdtempSync(join(lab.directory, 'minio-'));
   mkdirSync(join(data, 'backups'), { recursive: true });
   const minio = lab.spawn([
     'env',

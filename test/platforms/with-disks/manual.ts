@@ -12,13 +12,18 @@ const PAGES = [
   'operate/upgrade',
   'operate/recovery',
   'reference/helm-app',
-];
+].map(name => `docs/${name}.md`);
 
 /** Runs the one block that contains `part`, after the replacements. */
 export type Manual = (part: string, replacements?: Record<string, string>) => Promise<string>;
 
-export function manualIn(lab: Lab, project: string, always: Record<string, string> = {}): Manual {
-  const blocks = PAGES.flatMap(page => samplesOf(`docs/${page}.md`, 'sh').map(({ text }) => text));
+export function manualIn(
+  lab: Lab,
+  project: string,
+  always: Record<string, string> = {},
+  pages = PAGES,
+): Manual {
+  const blocks = pages.flatMap(page => samplesOf(page, 'sh').map(({ text }) => text));
   return (part, replacements = {}) => {
     const found = [...new Set(blocks.filter(text => text.includes(part)))];
     assert.equal(found.length, 1, `one block of the manual has: ${part}`);

@@ -162,6 +162,7 @@ test('every problem is raised here, but for those of mixed-service.proof.test.ts
     'FILE_SET_ASIDE',
     'FILE_SLOWS_ANSWERS',
     'FOLDER_CHECK_SLOW',
+    'FILE_OUTSIDE_FOLDER',
     'FOLDER_EMPTY',
     'FOLDER_PATHS_DIFFER',
     'FOLDER_PATH_STORED',

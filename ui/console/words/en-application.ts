@@ -14,6 +14,7 @@ const CAUSES: Partial<Record<ProblemName, string>> = {
   FILE_SLOWS_ANSWERS: 'one file slows its answers',
   WRITE_UNREPORTED: 'a write was found late',
   FOLDER_CHECK_SLOW: 'the check of its open files slows its answers',
+  FILE_OUTSIDE_FOLDER: 'it writes outside its folder',
   FOLDER_EMPTY: 'its folder is empty',
   FOLDER_PATHS_DIFFER: "its folder's path differs between the nodes",
   FOLDER_PATH_STORED: "it has stored one node's path",

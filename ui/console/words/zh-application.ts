@@ -10,6 +10,7 @@ const CAUSES: Partial<Record<ProblemName, string>> = {
   FILE_SLOWS_ANSWERS: '有一个文件拖慢了响应',
   WRITE_UNREPORTED: '有一次写入未被及时发现',
   FOLDER_CHECK_SLOW: '对已打开文件的检查拖慢了响应',
+  FILE_OUTSIDE_FOLDER: '它写到了文件夹之外',
   FOLDER_EMPTY: '它的文件夹是空的',
   FOLDER_PATHS_DIFFER: '各节点的文件夹路径不同',
   FOLDER_PATH_STORED: '它保存了某个节点的路径',

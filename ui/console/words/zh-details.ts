@@ -269,6 +269,7 @@ export const DETAILS: readonly (readonly [english: string, chinese: string])[] =
   ['{} is damaged', '{1} 已损坏'],
   ['{} does not exist', '{1} 不存在'],
   ["can't read {} ({})", '无法读取 {1}（{2}）'],
+  ['Written outside the folder: {}.', '写到了文件夹之外：{1}。'],
   ['{} is still empty.', '{1} 仍然是空的。'],
   ['{} are free.', '剩余 {1}。'],
   ['{} is valid until {}.', '{1} 的有效期至 {2}。'],

@@ -6,7 +6,7 @@
  * @param hasStarted Resolves to whether a pod of this name has ever been ready.
  */
 export async function checkChange(settings, live, hasStarted) {
-  const { name, replicas, image, volumes, revision, spread, imports = false } = settings;
+  const { name, replicas, image, launcher, volumes, revision, spread, imports = false } = settings;
   const annotations = live?.metadata.annotations ?? {};
   const app = live?.spec.template.spec.containers.find(one => one.name === 'app');
   const isImporting = app?.env.some(one => one.value === '/data/import.db') === true;
@@ -41,8 +41,10 @@ export async function checkChange(settings, live, hasStarted) {
   const size = Number(annotations['kontiki/replicas']);
   const { readyReplicas = 0, currentRevision, updateRevision } = live?.status ?? {};
   const grows = replicas > size && readyReplicas > 0;
-  if (grows && (app.image !== image || currentRevision !== updateRevision))
+  const liveLauncher = live?.spec.template.spec.initContainers?.find(one => one.name === 'kontiki');
+  const keepsImages = app?.image === image && (liveLauncher?.image ?? '') === (launcher ?? '');
+  if (grows && (!keepsImages || currentRevision !== updateRevision))
     throw new Error(
-      `New pods must get an image that runs already. First deploy ${image} with replicas=${size}, and wait for that rollout. Then raise replicas.`,
+      `New pods must get an image that runs already. First deploy ${launcher ? `${image} and ${launcher}` : image} with replicas=${size}, and wait for that rollout. Then raise replicas.`,
     );
 }

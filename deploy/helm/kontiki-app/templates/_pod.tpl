@@ -33,10 +33,24 @@ spec:
         matchLabels:
           {{- include "kontiki-app.selector" $ | nindent 10 }}
     {{- end }}
+  {{- $launcher := .Values.launcher | default dict }}
+  {{- $start := pick .Values "command" "args" }}
+  {{- with $launcher.image }}
+  {{- $start = dict "command" (concat (list "/kontiki/bin/kontiki" "run") (toStrings $launcher.flags) (list "--") $.Values.command ($.Values.args | default list)) }}
+  initContainers:
+    - name: kontiki
+      {{- include "kontiki-app.container" (list $ .) | nindent 6 }}
+      command: [/kontiki/bin/node, -e, "fs.cpSync('/kontiki', '/copy', { recursive: true })"]
+      resources:
+        {{- toYaml $.Values.jobs.resources | nindent 8 }}
+      volumeMounts:
+        - name: kontiki
+          mountPath: /copy
+  {{- end }}
   containers:
     - name: app
       {{- include "kontiki-app.container" (list . "") | nindent 6 }}
-      {{- range $key, $words := pick .Values "command" "args" }}
+      {{- range $key, $words := $start }}
       {{- if $words }}
       {{ $key }}: {{ include "kontiki-app.literal" $words }}
       {{- end }}
@@ -94,6 +108,11 @@ spec:
           mountPath: /data
         - name: tmp
           mountPath: /tmp
+        {{- if $launcher.image }}
+        - name: kontiki
+          mountPath: /kontiki
+          readOnly: true
+        {{- end }}
         {{- if .Values.backup.existingClaim }}
         - name: backups
           mountPath: /backups
@@ -104,6 +123,10 @@ spec:
   volumes:
     - name: tmp
       emptyDir: {}
+    {{- if $launcher.image }}
+    - name: kontiki
+      emptyDir: {}
+    {{- end }}
     {{- with .Values.backup.existingClaim }}
     - name: backups
       persistentVolumeClaim:

@@ -1,4 +1,4 @@
-// Rules 31 to 33: looks for signs that the application keeps data outside its folder. They fail a cluster's first start. Later
+// Rules 31 to 33, and 46: looks for signs that the application keeps data outside its folder. They fail a cluster's first start. Later
 // they are only problems in the verdict, so that they never block a successor.
 
 import { setTimeout as pause } from 'node:timers/promises';
@@ -11,6 +11,8 @@ import type { Tree } from '../copy/tree.ts';
 import type { Changes, StartContext, StoredPages } from '../launcher/site.ts';
 import type { Attachment, Running } from '../wal/follow-database.ts';
 import type { LocalFolder } from './local-folder.ts';
+import { systemMounts } from './mounts.ts';
+import { findOutsideFiles } from './outside-files.ts';
 import { linksText, OutsideLinks, refuseOutsideLinks } from './outside-links.ts';
 import { findInCluster, findOnDisk } from './stored-path.ts';
 
@@ -26,11 +28,14 @@ type Check = () => Steps<string | null>;
 export class CheckedAttachment implements Attachment {
   readonly #inner: Attachment;
   readonly #folder: LocalFolder;
+  readonly #nodePaths: readonly string[];
   readonly #tree: Tree;
   readonly #closed = new AbortController();
   #hasHadData = false;
 
-  constructor(inner: Attachment, folder: LocalFolder) {
+  /** @param nodePaths The folders of the node's data and of its backups. */
+  constructor(inner: Attachment, folder: LocalFolder, nodePaths: readonly string[]) {
+    this.#nodePaths = nodePaths;
     this.#inner = inner;
     this.#folder = folder;
     this.#tree = folder.written!.tree;
@@ -52,6 +57,8 @@ export class CheckedAttachment implements Attachment {
     void this.#repeat('FOLDER_EMPTY', () => this.#emptiness(), signal);
     void this.#repeat('LINK_LEAVES_FOLDER', () => this.#links(servesSince), signal);
     void this.#repeat('FOLDER_PATH_STORED', () => this.#storedPath(stored, paths()), signal);
+    // Elsewhere, other programs write to the same volumes.
+    if (process.pid === 1) void this.#repeat('FILE_OUTSIDE_FOLDER', () => this.#files(), signal);
     return changes;
   }
 
@@ -92,6 +99,16 @@ export class CheckedAttachment implements Attachment {
       links,
     );
     return found.length === 0 ? null : `In ${layout.path}, ${linksText(found)}.`;
+  }
+
+  *#files(): Steps<string | null> {
+    const found = yield* findOutsideFiles({
+      layout: this.#folder.layout,
+      own: [this.#folder.folder, ...this.#nodePaths],
+      mounts: systemMounts(),
+      since: performance.timeOrigin,
+    });
+    return found.length === 0 ? null : `Written outside the folder: ${found.join(', ')}.`;
   }
 
   *#storedPath(stored: StoredPages, paths: readonly string[]): Steps<string | null> {

@@ -198,7 +198,7 @@ function existingFolderOf(path: Path): Path {
 }
 
 /** The application has at most the launcher's rights, so it can't write what the launcher may not reach. */
-function unlessForbidden<T>(call: () => T): T | null {
+export function unlessForbidden<T>(call: () => T): T | null {
   try {
     return call();
   } catch (error) {

@@ -8,6 +8,7 @@ import type { Writable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { waitAtMost } from '../../../core/base/clock.ts';
 import { systemClock } from '../../../core/base/system-clock.ts';
+import { hasLinuxCalls, makePipe } from '../system/linux.ts';
 import { LastLines } from './last-lines.ts';
 
 /** A process that has escaped the kill may keep a pipe open. */
@@ -64,7 +65,7 @@ export class Output {
 
 /**
  * Node would give the command sockets, and a program can't open those again as /dev/stdout. Returns null if the machine
- * lacks `mkfifo`, or the folder can't have pipes.
+ * or the folder can't have pipes.
  */
 function openPipes(folder: string): { reading: number; writing: number }[] | null {
   const paths = ['stdout', 'stderr'].map(name => join(folder, `${name}-${process.pid}.pipe`));
@@ -76,7 +77,12 @@ function openPipes(folder: string): { reading: number; writing: number }[] | nul
     opened[opened.push(fs.openSync(path, flags)) - 1]!;
   try {
     remove();
-    execFileSync('mkfifo', ['-m', '600', '--', ...paths], { stdio: 'ignore', timeout: MKFIFO_MS });
+    if (hasLinuxCalls()) for (const path of paths) makePipe(path);
+    else
+      execFileSync('mkfifo', ['-m', '600', '--', ...paths], {
+        stdio: 'ignore',
+        timeout: MKFIFO_MS,
+      });
     const { O_RDONLY, O_NONBLOCK, O_WRONLY } = fs.constants;
     const pipes = paths.map(path => ({
       reading: open(path, O_RDONLY | O_NONBLOCK),

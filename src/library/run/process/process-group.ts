@@ -1,7 +1,7 @@
 // The application's processes. They begin as one group, because `npm` and `sh` end before the server that they have
 // started. On Linux, the groups that they form later get the same signals.
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
@@ -11,6 +11,7 @@ import type { Exit } from '../launcher/site.ts';
 import { Output } from './output.ts';
 import { groupsOf, ProcessFamily, type Relative, topGroupsOf } from './process-family.ts';
 import { HAS_PROCESS_LIST } from './process-list.ts';
+import { Watchdog } from './watchdog.ts';
 
 const POLL_MS = 10;
 const SEARCH_MS = 1000;
@@ -19,15 +20,6 @@ const CONTINUE_AGAIN_MS = [20, 200, 2000];
 const KILL_MS = 5000;
 /** A variable by which a daemon is found, which has left the group. */
 const MARK = '_KONTIKI_START';
-/**
- * Reads lists of groups. When its input closes, which the launcher's death does, it kills those of the last list, and then
- * the marked processes that are newer than that list. The launcher may die before it has sent the first.
- */
-const WATCHDOG = `groups=
-while read -r next; do groups=$next; done
-for id in $groups; do kill -s KILL -- "-$id"; done
-for file in $(grep -ls "$1" /proc/[0-9]*/environ); do id=\${file#/proc/}; kill -s KILL "\${id%/*}"; done
-sleep 0.1; touch -c "$0"`;
 
 interface Suspension {
   readonly since: number;
@@ -38,12 +30,10 @@ interface Suspension {
 
 export class ProcessGroup {
   readonly exited: Promise<Exit>;
-  readonly #watchdog: ChildProcess;
+  readonly #watchdog: Watchdog;
   readonly #output: Output;
   readonly #family: ProcessFamily;
   readonly #timer: NodeJS.Timeout;
-  /** The last list that the watchdog has got. */
-  #watched = '';
   /** Undefined once the group has ended, because its id can then be used again. */
   #id: number | undefined;
   #suspension: Suspension | null = null;
@@ -53,15 +43,8 @@ export class ProcessGroup {
 
   /** @param touched A file that gets the time of the group's end, if the launcher dies. */
   constructor([program, ...args]: readonly string[], env: NodeJS.ProcessEnv, touched = '') {
-    const stdio: ['pipe', 'ignore', 'ignore'] = ['pipe', 'ignore', 'ignore'];
     const mark = randomUUID();
-    this.#watchdog = spawn('/bin/sh', ['-c', WATCHDOG, touched, `${MARK}=${mark}`], {
-      stdio,
-      detached: true,
-      env: {},
-    });
-    // An image without a shell has no watchdog. Its container ends with the launcher.
-    this.#watchdog.on('error', () => {}).stdin?.on('error', () => {});
+    this.#watchdog = new Watchdog(`${MARK}=${mark}`, touched);
     const marked = { ...env, [MARK]: mark };
     this.#output = new Output(touched === '' ? tmpdir() : dirname(touched));
     const child = this.#output.handTo(output =>
@@ -69,7 +52,7 @@ export class ProcessGroup {
     );
     this.#id = child.pid;
     this.#family = new ProcessFamily(child.pid ?? -1, `${MARK}=${mark}`);
-    this.#watch(child.pid === undefined ? [] : [child.pid]);
+    this.#watchdog.watch(child.pid === undefined ? [] : [child.pid]);
     this.#timer = setInterval(() => this.#find(), SEARCH_MS).unref();
     this.exited = new Promise(resolve => {
       child.on('error', error => {
@@ -142,7 +125,7 @@ export class ProcessGroup {
     await this.#ended(KILL_MS, family => signal(groupsOf(family), 'SIGKILL'));
     this.#id = undefined;
     clearInterval(this.#timer);
-    this.#watchdog.kill('SIGKILL');
+    this.#watchdog.close();
     await this.#output.drain();
   }
 
@@ -189,14 +172,8 @@ export class ProcessGroup {
     if (id === undefined) return [];
     if (!HAS_PROCESS_LIST) return send(-id, 0) ? [{ pid: id, parent: 0, group: id }] : [];
     const family = this.#family.find();
-    this.#watch([id, ...groupsOf(family)]);
+    this.#watchdog.watch([id, ...groupsOf(family)]);
     return family;
-  }
-
-  #watch(groups: readonly number[]): void {
-    const list = [...new Set(groups)].join(' ');
-    if (list !== this.#watched) this.#watchdog.stdin?.write(`${list}\n`);
-    this.#watched = list;
   }
 }
 

@@ -21,6 +21,8 @@ const FUNCTIONS = {
   posix_fadvise: { arguments: ['i32', 'i64', 'i64', 'i32'], return: 'i32' },
   mmap: { arguments: ['u64', 'u64', 'i32', 'i32', 'i32', 'i64'], return: 'i64' },
   munmap: { arguments: ['u64', 'u64'], return: 'i32' },
+  mkfifo: { arguments: ['buffer', 'u32'], return: 'i32' },
+  waitid: { arguments: ['i32', 'u32', 'buffer', 'i32'], return: 'i32' },
 } as const;
 
 const O_CLOEXEC = 0o2000000;
@@ -33,6 +35,12 @@ const POSIX_FADV_RANDOM = 1;
 const MAP = { readAndWrite: 3, shared: 1 };
 /** The layout of `struct flock`. */
 const FLOCK = { bytes: 32, start: 8, length: 16 };
+const P_ALL = 0;
+const P_PID = 1;
+/** WNOHANG, WEXITED, WNOWAIT and __WNOTHREAD. */
+const WAIT = { noHang: 1, exited: 4, keep: 0x100_0000, thisThread: 0x2000_0000 };
+/** The layout of `siginfo_t`. */
+const SIGINFO = { bytes: 128, pid: 16 };
 const NUL = Buffer.of(0);
 
 function load() {
@@ -61,6 +69,15 @@ const system = (): ReturnType<typeof load> => (loaded ??= load());
 /** Throws INVALID_OPTION if the calls can't be made. */
 export function checkLinuxCalls(): void {
   system();
+}
+
+/** For callers that can do without the calls. */
+export function hasLinuxCalls(): boolean {
+  try {
+    return IS_LINUX && system() !== undefined;
+  } catch {
+    return false;
+  }
 }
 
 function lastCode(): string {
@@ -143,6 +160,26 @@ export function nextData(file: number, at: number): number {
 /** A preallocated range is a hole only while the system caches none of it. With read-ahead, one read would lead through all of it. */
 export function stopReadAhead(file: number): void {
   system().libc.posix_fadvise(file, 0n, 0n, POSIX_FADV_RANDOM);
+}
+
+/** Makes a named pipe that only this user may open. */
+export function makePipe(path: string): void {
+  const name = Buffer.concat([Buffer.from(path), NUL]);
+  if (system().libc.mkfifo(name, 0o600) !== 0) throw lastError('mkfifo', path);
+}
+
+/** The id of a zombie among this thread's children, which stays a zombie. Orphans become children of the main thread. */
+export function firstEndedChild(): number | null {
+  const info = Buffer.alloc(SIGINFO.bytes);
+  system().libc.waitid(P_ALL, 0, info, WAIT.noHang | WAIT.exited | WAIT.keep | WAIT.thisThread);
+  return info.readInt32LE(SIGINFO.pid) || null;
+}
+
+/** Removes a zombie. */
+export function collectChild(pid: number): void {
+  const info = Buffer.alloc(SIGINFO.bytes);
+  if (system().libc.waitid(P_PID, pid, info, WAIT.noHang | WAIT.exited) !== 0)
+    throw lastError('waitid');
 }
 
 /** A shared map of a file's first bytes. */

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Bucket } from '../../library/stores/system-bucket.ts';
 import { bucketClient } from './bucket-client.ts';
@@ -35,7 +36,7 @@ test("a provider with its own endpoint gets Content-MD5 in place of the SDK's ch
   const bucket = new Bucket({ client, bucket: 'backups', prefix: '' });
 
   await bucket.put('a', Buffer.from('abc'));
-  expect(`${await Array.fromAsync(bucket.read('a', 'bytes=0-1'))}`).toBe('ab');
+  expect(await text(bucket.read('a', 'bytes=0-1'))).toBe('ab');
   expect(requests[0]!.url).toMatch(/^\/backups\/a\b/);
   expect(requests[0]!.headers['content-md5']).toBe(hash('md5', 'abc', 'base64'));
   const names = requests.flatMap(({ headers }) => Object.keys(headers));

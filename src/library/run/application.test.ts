@@ -32,6 +32,7 @@ async function started(script: string) {
     command: ['sh', '-c', script],
     env: { PATH: process.env['PATH'], HOST: '0.0.0.0', PORT: '80', DB: file.path, OUT },
     ready: { path: '/', headers: {} },
+    portVariables: [],
     portRules: { tcp: [], allowed: [] },
   });
   onTestFinished(async () => {

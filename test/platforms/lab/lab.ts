@@ -97,9 +97,10 @@ export class Lab implements AsyncDisposable {
     return (await running).stdout.trim();
   }
 
-  /** Before a command, this gives it the lab's mounts too, such as its /etc/hosts. */
+  /** Before a command, this gives it the lab's mounts too, such as its /etc/hosts and its /proc. */
   get withMounts(): string[] {
-    return ['nsenter', '--mount', '--target', this.#pidIn('.')];
+    const namespaces = `/proc/${this.#pidIn('.')}/ns`;
+    return ['nsenter', `--mount=${namespaces}/mnt`, `--pid=${namespaces}/pid_for_children`];
   }
 
   /** Runs a command with the network and the mounts of a Kubernetes node, such as `nft` or `ctr`. */

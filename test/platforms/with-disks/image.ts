@@ -166,7 +166,7 @@ export const liveFromImageOnCompose = forBoth(async (lab, folder, application) =
   });
   using bookings = new Bookings(lab, 'http://127.0.0.1:8001', 'http://127.0.0.1:8002');
   const result = await underWrites(application, bookings, {
-    status: () => compose('exec', 'app-0', KONTIKI, 'status', ADMIN_URL),
+    status: () => manual('app-0 /kontiki/bin/kontiki status'),
     deploy() {
       const text = fs.readFileSync(join(folder, '.env'), 'utf8');
       writeFiles(folder, { '.env': replaced(text, ':1\n', ':2\n') });

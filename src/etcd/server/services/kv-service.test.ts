@@ -1,11 +1,14 @@
-// When the KV service proposes what it is asked for.
+// When the KV service proposes what it is asked for, and when it asks a quorum before it reads.
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import type { RequestOp } from '../../api/kv.ts';
 import {
   emptyPutRequest,
+  emptyRangeRequest,
   encodeCompactionRequest,
   encodeDeleteRangeRequest,
   encodePutRequest,
+  encodeTxnRequest,
 } from '../../api/kv-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
@@ -64,4 +67,29 @@ describe('writes', () => {
   test('are proposed as long as the disk keeps up', () => {
     expect(writeAll(true)).toEqual({ proposed: 3, waiting: 0 });
   });
+});
+
+describe('a transaction that only reads', () => {
+  const rangeOf = (serializable: boolean): RequestOp => ({
+    kind: 'range',
+    range: { ...emptyRangeRequest(), key, serializable },
+  });
+
+  test.each([
+    { success: [false], failure: [true] },
+    { success: [true], failure: [false] },
+    { success: [], failure: [true, false] },
+  ])(
+    'waits for a quorum if one range is linearizable, serializable: %j',
+    ({ success, failure }) => {
+      const read = vi.fn();
+      const member = {
+        config: { maxTxnOps: 128 },
+        driver: { leader: 1, read },
+      } as unknown as Member;
+      const request = { compare: [], success: success.map(rangeOf), failure: failure.map(rangeOf) };
+      new KvService(member).txn({} as UnaryCall, toBytes(encodeTxnRequest, request));
+      expect(read).toHaveBeenCalledOnce();
+    },
+  );
 });

@@ -1,16 +1,16 @@
 // When the KV service proposes what it is asked for, and when it asks a quorum before it reads.
 
 import { describe, expect, test, vi } from 'vitest';
-import type { RequestOp } from '../../api/kv.ts';
 import {
   emptyPutRequest,
   emptyRangeRequest,
   encodeCompactionRequest,
   encodeDeleteRangeRequest,
   encodePutRequest,
-  encodeTxnRequest,
 } from '../../api/kv-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
+import type { RequestOp } from '../../api/txn.ts';
+import { encodeTxnRequest } from '../../api/txn-codec.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import type { Member } from '../member/member.ts';
 import { systemMemberHost } from '../member/system-host.ts';

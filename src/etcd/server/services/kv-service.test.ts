@@ -1,6 +1,7 @@
 // When the KV service proposes what it is asked for, and when it asks a quorum before it reads.
 
 import { describe, expect, test, vi } from 'vitest';
+import type { RequestOp } from '../../api/kv.ts';
 import {
   emptyPutRequest,
   emptyRangeRequest,
@@ -9,7 +10,6 @@ import {
   encodePutRequest,
 } from '../../api/kv-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
-import type { RequestOp } from '../../api/txn.ts';
 import { encodeTxnRequest } from '../../api/txn-codec.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import type { Member } from '../member/member.ts';
@@ -86,6 +86,7 @@ describe('a transaction that only reads', () => {
       const member = {
         config: { maxTxnOps: 128 },
         driver: { leader: 1, read },
+        kv: { store: { readRevision: 1 } },
       } as unknown as Member;
       const request = { compare: [], success: success.map(rangeOf), failure: failure.map(rangeOf) };
       new KvService(member).txn({} as UnaryCall, toBytes(encodeTxnRequest, request));

@@ -2,10 +2,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs, { existsSync } from 'node:fs';
 import { chmod, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { IDENTITY } from '../../../../test/core/conformance/storage-fixtures.ts';
 import { spareBytesOf } from '../disk.ts';
 import { openLogStore } from '../open.ts';
@@ -26,6 +27,36 @@ test('the name of a new data directory is synced with all that is above it', asy
   const disk = new NodeDisk(join(root, 'new', 'data'));
   await disk.makeDir('log');
   await expect(disk.syncDir('')).resolves.toBeUndefined();
+});
+
+test('the directories above are synced once after each lock, and again if that has failed', async () => {
+  const data = join(root, 'data');
+  const disk = new NodeDisk(data);
+  const synced: unknown[] = [];
+  const { open } = fs.promises;
+  let isFailing = true;
+  const spy = vi.spyOn(fs.promises, 'open').mockImplementation(async (name, flags, mode) => {
+    if (flags === 'r') synced.push(name);
+    if (isFailing && name === root) throw new Error('EIO');
+    return open(name, flags, mode);
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const sync = async (): Promise<unknown[]> => {
+    synced.length = 0;
+    await disk.syncDir('');
+    return [...synced];
+  };
+  const all = [data, ...directoriesAbove(data)];
+  await (await disk.lock('lock')).release();
+  await expect(sync()).rejects.toThrow('EIO');
+  isFailing = false;
+  expect([await sync(), await sync()]).toEqual([all, [data]]);
+  await (await disk.lock('lock')).release();
+  expect(await sync()).toEqual(all);
 });
 
 test('space for the log is filled with zeros in one call, however long a turn of the event loop is', async () => {

@@ -41,6 +41,8 @@ const DIR_MODE = 0o700;
 /** A disk whose root is the given directory, which is created when it is absent. */
 export class NodeDisk implements Disk {
   readonly #root: string;
+  /** Whether the root's entry in each directory above it was synced since the root was last locked. */
+  #isRootDurable = false;
 
   constructor(root: string) {
     this.#root = path.resolve(root);
@@ -93,13 +95,16 @@ export class NodeDisk implements Disk {
     const full = this.#full(dir);
     return guard(full, async () => {
       await syncDirectory(full);
+      if (dir !== '' || this.#isRootDurable) return;
       // The data directory itself may be new, so its entry in its parent directories must be durable too.
-      if (dir === '') for (const above of directoriesAbove(full)) await syncIfReadable(above);
+      for (const above of directoriesAbove(full)) await syncIfReadable(above);
+      this.#isRootDurable = true;
     });
   }
 
   lock(name: Path): Promise<DiskLock> {
     const full = this.#full(name);
+    this.#isRootDurable = false;
     return guard(full, async () => {
       await fs.promises.mkdir(path.dirname(full), { recursive: true, mode: DIR_MODE });
       return lockFiles([full, ...this.#linkedLog().map(log => path.join(log, name))]);

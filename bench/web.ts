@@ -1,8 +1,8 @@
 // The database's share of a web request, on three replicas behind a load balancer: replicated SQLite beside PostgreSQL
 // with two standbys and quorum commit, and optionally beside another build. The machine's speed drifts, so a round keeps
-// all systems running, and they take short turns. The nodes have `thread: true`, as in the guides.
-// `--without-thread` adds nodes without it, and `--apart` makes each round
-// trip take 2 ms. `--match` chooses loads by a regular expression for their titles.
+// all systems running, and they take short turns. One cluster has the defaults, and one `leaseReads: true`.
+// `--without-thread` adds nodes with `thread: false`, and `--apart` makes each round trip take 2 ms. `--match` chooses
+// loads by a regular expression for their titles. The last table has the main ratios of the loads without a scope.
 //
 //   npm run bench -- web [--rounds 3] [--seconds 12] [--rate 40] [--warm-up 6] [--only idle,busy,rates] [--match TITLE]
 //                        [--without-thread] [--apart] [--peer OTHER/dist/node/index.js]
@@ -21,8 +21,10 @@ import {
   describeMachine,
   type Figure,
   type Figures,
+  median,
   type Pair,
   positive,
+  rowsOf,
   tableOf,
 } from './versus/table.ts';
 
@@ -43,6 +45,12 @@ const RATES: Record<string, readonly [request: string, callers: readonly number[
   'transactions with an `await` of 2 ms, 64 callers': ['waitingTransaction', [22, 21, 21]],
   'point reads, 64 callers on three replicas': ['read', [22, 21, 21]],
 };
+const SUMMARY_LOADS = ['without a scope', 'without a scope, busy'];
+const SUMMARY_ROWS = [
+  ['all requests, with the defaults', 'this build', 'all requests'],
+  ['all requests, with `leaseReads: true`', 'leaseReads', 'all requests'],
+  ['one insert, with the defaults', 'this build', 'insert'],
+] as const;
 const TURN_SECONDS = 2;
 const WARM_UP_RATE = 100;
 
@@ -52,6 +60,11 @@ interface Load {
   readonly renderMs?: number;
   /** Requests a second at each replica. Default: `--rate`. */
   readonly rate?: number;
+}
+interface NodeSettings {
+  readonly library: string;
+  readonly thread?: boolean;
+  readonly leaseReads?: boolean;
 }
 interface System {
   readonly testbed: Testbed;
@@ -97,14 +110,13 @@ const rates = Object.entries(RATES).filter(
 );
 const starts = new Map<string, Start>([
   ['PostgreSQL', postgres],
-  ['this build', kontiki({ library: THIS_BUILD, thread: true })],
+  ['this build', kontiki({ library: THIS_BUILD })],
+  ['leaseReads', kontiki({ library: THIS_BUILD, leaseReads: true })],
 ]);
 if (values.peer !== undefined)
-  starts.set(
-    'other build',
-    kontiki({ library: otherBuild(values.peer, ['left out']), thread: true }),
-  );
-if (values['without-thread']) starts.set('no thread', kontiki({ library: THIS_BUILD }));
+  starts.set('other build', kontiki({ library: otherBuild(values.peer, ['left out']) }));
+if (values['without-thread'])
+  starts.set('no thread', kontiki({ library: THIS_BUILD, thread: false }));
 console.log(`${requirePostgres()}, ${requirePackage('pg')}, ${requirePackage('drizzle-orm')}`);
 console.log(describeMachine());
 const random = seededRandom(1);
@@ -114,19 +126,35 @@ while (results.length < rounds) {
   results.push(await round());
 }
 printTable('this build', 'PostgreSQL');
+printTable('leaseReads', 'PostgreSQL');
 printTable('this build', 'other build');
 for (const peer of ['PostgreSQL', 'this build']) printTable('no thread', peer);
+printSummary();
+
+function pairsOf(ours: string, peer: string): Pair[] {
+  const names = [...starts.keys()];
+  return results.map(figures => [figures[names.indexOf(ours)]!, figures[names.indexOf(peer)]!]);
+}
+
+function printSummary(): void {
+  if (!SUMMARY_LOADS.some(title => loads.some(([measured]) => measured === title))) return;
+  console.log("\n| mean time over PostgreSQL's | idle | busy |\n|---|--:|--:|");
+  for (const [label, system, request] of SUMMARY_ROWS) {
+    const rows = new Map(rowsOf(pairsOf(system, 'PostgreSQL')));
+    const cells = SUMMARY_LOADS.map(load => {
+      const ratios = rows.get(`${request}, ${load}: mean, ms`)?.map(([a, b]) => a.value / b.value);
+      return ratios === undefined ? '' : median(ratios).toFixed(2);
+    });
+    console.log(`| ${label} | ${cells.join(' | ')} |`);
+  }
+}
 
 function printTable(ours: string, peer: string): void {
   if (!starts.has(ours) || !starts.has(peer)) return;
-  const names = [...starts.keys()];
-  const pairs = results.map(
-    (figures): Pair => [figures[names.indexOf(ours)]!, figures[names.indexOf(peer)]!],
-  );
-  console.log(`\nKontiki is ${ours}:\n\n${tableOf(peer, pairs)}`);
+  console.log(`\nKontiki is ${ours}:\n\n${tableOf(peer, pairsOf(ours, peer))}`);
 }
 
-function kontiki(options: { readonly library: string; readonly thread?: boolean }): Start {
+function kontiki(options: NodeSettings): Start {
   return async (testbed, route) => {
     const nodes = new SqliteNodes(testbed, 'web-kontiki', options, route);
     const leader = nodes.workers.get(await nodes.startAll())!;

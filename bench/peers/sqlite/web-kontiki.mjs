@@ -5,7 +5,7 @@ import { drizzle } from 'drizzle-orm/libsql';
 import * as columns from 'drizzle-orm/sqlite-core';
 import { webCalls } from './web.mjs';
 
-export async function open({ library, id, peers, listen, directory, thread = false }) {
+export async function open({ library, id, peers, listen, directory, thread, leaseReads }) {
   const { createNode, fileStorage, tcpTransport } = await import(library);
   const { database, libsqlClient, sqliteDatabase, withRequest } = await import(
     join(library, '../../sqlite/index.js')
@@ -16,6 +16,7 @@ export async function open({ library, id, peers, listen, directory, thread = fal
     storage: fileStorage(directory),
     transport: tcpTransport({ listen }),
     thread,
+    ...(leaseReads !== undefined && { leaseReads }),
     machine: sqliteDatabase(),
   });
   const inScope = run => withRequest(node, run);

@@ -3,7 +3,6 @@
 
 import { setDefaultResultOrder } from 'node:dns';
 import { parentPort, workerData } from 'node:worker_threads';
-import { systemClock } from '../../core/base/system-clock.ts';
 import { fileStorage } from '../../core/replica/system-storage.ts';
 import { tcpTransport } from '../../core/replica/system-transport.ts';
 import { systemSurroundings } from '../node/open/system-surroundings.ts';
@@ -12,6 +11,7 @@ import { answerTo, type Question } from '../node/thread/queries.ts';
 import { ReplicaOpener } from '../node/thread/replica-opener.ts';
 import { RpcChannel } from '../node/thread/rpc.ts';
 import { SharedStatus } from '../node/thread/shared-status.ts';
+import { endOfTask } from '../node/thread/system-flush.ts';
 import {
   sharedClocks,
   type ThreadData,
@@ -29,10 +29,8 @@ process.removeAllListeners('warning');
 process.on('warning', ({ message, name, code }: NodeJS.ErrnoException) => {
   port.postMessage({ text: message, options: { type: name, code } } satisfies ThreadWarning);
 });
-const rpc = new RpcChannel<NodeCalls>(
-  messages => port.postMessage(messages),
-  systemClock.endOfTurn,
-);
+// The driver answers all calls of a turn in one task, so a wait for the end of the turn would gather nothing more.
+const rpc = new RpcChannel<NodeCalls>(messages => port.postMessage(messages), endOfTask);
 const status = new SharedStatus(sharedClocks, memory);
 const members = options.named as DiskMembers | undefined;
 const opener: ReplicaOpener = new ReplicaOpener({

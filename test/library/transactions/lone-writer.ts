@@ -134,6 +134,7 @@ export class LoneWriter {
       },
       hasLeader: () => cluster.hasLeader,
       isMember: node => node !== cluster.removed,
+      hasThread: false,
       hasWork: () => false,
       logWritten: () => null,
       lockTable: () => new LockTable(),

@@ -34,6 +34,7 @@ export function writerFor(inputs: Inputs): Writer | null {
     lease: new LeasedReads(driver, machine),
     hasWork: () => driver.hasWork === true,
     logWritten: () => driver.logWritten?.() ?? null,
+    hasThread: driver.hasOwnThread === true,
     hasLeader: () => driver.leader !== 0,
     isMember: isInCluster,
     lockTable: () => machine.locks,

@@ -101,7 +101,7 @@ function isWaiting({ waiting }: WriteLock, writer: WriterId): boolean {
   return waiting.some(other => isSame(other, writer));
 }
 
-function isSame(one: WriterId | null, other: WriterId): boolean {
+export function isSame(one: WriterId | null, other: WriterId): boolean {
   return one !== null && one[0] === other[0] && one[1] === other[1];
 }
 

@@ -56,7 +56,10 @@ export async function openWithThread<M extends AnyStateMachine>(
     const Server = state === null ? MachineServer : DurableMachineServer;
     const server = new Server(typed, clock, rpc, {
       applying: entries => replica!.applying(entries),
-      applied: (...batch) => events.applied(...batch),
+      applied(commands, replies) {
+        events.applied(commands, replies);
+        replica!.sessionCallers.applied(commands, replies);
+      },
     });
     const declared = named?.declares && { peers: peerList(options.peers, id), ...named.words };
     const settings = { id, clock, log, electionMs, requestTimeoutMs, declared };

@@ -26,12 +26,14 @@ import type {
   ReplicaEvents,
   ServiceControl,
 } from '../../../core/replica/replica.ts';
+import { isTransaction } from '../formats/envelope.ts';
 import type { ReplicaCalls, ReplicaNotifications, ReplicaThread } from './calls.ts';
 import { forwardDriverCalls, type Sender } from './forwarded.ts';
 import { LogProxy } from './log-proxy.ts';
 import type { MachineServer } from './machine-server.ts';
 import { declaredProxy, MembersProxy } from './members-proxy.ts';
 import type { RpcChannel } from './rpc.ts';
+import { SessionCallers } from './session-callers.ts';
 import { Watchdog } from './watchdog.ts';
 
 interface ProxyOptions {
@@ -49,11 +51,13 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   readonly id: NodeId;
   readonly driver: NodeDriver;
   readonly membership = this;
+  readonly hasOwnThread = true;
   readonly ready: Promise<void>;
   readonly #closed = Promise.withResolvers<KontikiError | null>();
   readonly closed = this.#closed.promise;
   readonly members: MemberCalls;
   readonly declared: DeclaredMembership | undefined;
+  readonly sessionCallers = new SessionCallers();
   readonly #log: LogProxy;
   /** Empty once the thread has ended, or while it does not answer. */
   readonly statuses: NodeReplica['statuses'] = {
@@ -101,7 +105,13 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     this.#rpc = thread.rpc;
     this.#events = events;
     this.#options = options;
-    this.driver = Object.assign(this, forwardDriverCalls(this.#sender()));
+    const calls = forwardDriverCalls(this.#sender());
+    const proposeInSession: NodeDriver['proposeInSession'] = (session, sequence, data, sink) => {
+      // The answers to the user's own commands keep the order of the log, so they all come from the replica's thread.
+      const first = isTransaction(data) ? this.sessionCallers.add(session, sequence, sink) : sink;
+      calls.proposeInSession(session, sequence, data, first);
+    };
+    this.driver = Object.assign(this, calls, { proposeInSession });
     this.#watchdog = new Watchdog(options.clock, thread, options.electionMs, {
       silent: now => this.#rpc.failOverdue(now, silentError),
       lost: why => this.lost(threadError(why)),

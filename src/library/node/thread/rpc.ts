@@ -1,5 +1,4 @@
-// RPC between two threads. All calls of one turn of the event loop are sent as one message, in order; each answer is
-// sent when it is ready.
+// RPC between two threads. The calls and answers that gather until a flush are sent as one message, in order.
 
 import { KontikiError, messageOf, type Outcome } from '../../../core/base/errors.ts';
 import { HalfAppliedError } from '../../../core/replica/driver/errors.ts';
@@ -45,7 +44,7 @@ interface PackedError {
  */
 export class RpcChannel<RemoteCalls> {
   readonly #post: (messages: readonly unknown[]) => void;
-  readonly #endOfTurn: (run: () => void) => void;
+  readonly #scheduleFlush: (run: () => void) => void;
   #waiters = new Map<number, Waiter>();
   #answersSinceRenewal = 0;
   #handlers: readonly object[] = [];
@@ -54,12 +53,15 @@ export class RpcChannel<RemoteCalls> {
   #end: ((outcome: Outcome) => KontikiError) | null = null;
 
   /** @param post Copies the messages to the other thread. It must not fail. */
-  constructor(post: (messages: readonly unknown[]) => void, endOfTurn: (run: () => void) => void) {
+  constructor(
+    post: (messages: readonly unknown[]) => void,
+    scheduleFlush: (flush: () => void) => void,
+  ) {
     this.#post = post;
-    this.#endOfTurn = endOfTurn;
+    this.#scheduleFlush = scheduleFlush;
   }
 
-  /** Whether messages wait for the end of this turn. */
+  /** Whether messages wait for a flush. */
   get hasUnsent(): boolean {
     return this.#outbox.length > 0;
   }
@@ -155,11 +157,11 @@ export class RpcChannel<RemoteCalls> {
   }
 
   #enqueue(message: Message): void {
-    if (this.#outbox.length === 0) this.#endOfTurn(() => this.flush());
+    if (this.#outbox.length === 0) this.#scheduleFlush(() => this.flush());
     this.#outbox.push(message);
   }
 
-  /** Sends the queued messages now instead of at the end of the turn. */
+  /** Sends the queued messages now. */
   flush(): void {
     const batch = this.#outbox;
     this.#outbox = [];

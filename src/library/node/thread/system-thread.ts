@@ -14,7 +14,6 @@ import {
 import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { logTo } from '../../../core/base/log.ts';
-import { systemClock } from '../../../core/base/system-clock.ts';
 import { hasPermissionModel } from '../../../core/base/system-permissions.ts';
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import { type OpenOptions, openNode, type Surroundings } from '../open/open-node.ts';
@@ -25,6 +24,7 @@ import { querySender } from './queries.ts';
 import { threadError } from './replica-proxy.ts';
 import { RpcChannel } from './rpc.ts';
 import { SharedStatus } from './shared-status.ts';
+import { ServiceFlush } from './system-flush.ts';
 import {
   sharedClocks,
   type ThreadData,
@@ -139,10 +139,11 @@ class ReplicaWorker implements ReplicaThread {
       post: question => port1.postMessage(question),
       receive: () => receiveMessageOnPort(port1)?.message,
     });
-    this.rpc = new RpcChannel(
-      messages => this.#worker.postMessage(messages),
-      systemClock.endOfTurn,
-    );
+    const flush = new ServiceFlush();
+    this.rpc = new RpcChannel(messages => {
+      flush.posted(messages.length);
+      this.#worker.postMessage(messages);
+    }, flush.schedule);
     this.#worker.on('message', (message: unknown[] | ThreadWarning) => {
       this.hasStarted = true;
       if (Array.isArray(message)) this.rpc.receive(message);

@@ -7,7 +7,7 @@ import type { SharedStatus } from './shared-status.ts';
 /** A thread that is silent for this long counts as lost. */
 const DEAD_MS = 15_000;
 /** A thread counts as silent after this many checks without a status update. */
-const SILENT_CHECKS = 10;
+const SILENT_CHECKS = 3;
 
 export interface WatchdogEvents {
   /** Called at each check while the thread is silent. */

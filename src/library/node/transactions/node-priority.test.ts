@@ -15,6 +15,7 @@ async function serve(callerMs: number, workOf: (clock: VirtualClock) => Partial<
     epoch: () => 0,
     hasWork: () => work?.hasWork?.() ?? false,
     logWritten: () => work?.logWritten?.() ?? null,
+    isAwaitedByNone: () => work?.isAwaitedByNone?.() ?? false,
   });
   const times: number[] = [];
   const render = () => {
@@ -68,4 +69,9 @@ test('a slow disk delays a result by two milliseconds only', async () => {
 
 test('a quick caller does not wait for the disk', async () => {
   expect(await serve(0.25, clock => logWrite(clock, 1))).toBe(0);
+});
+
+test('a result does not wait for a node that nobody waits for', async () => {
+  const workOf = (clock: VirtualClock) => ({ ...logWrite(clock, 1), isAwaitedByNone: () => true });
+  expect(await serve(PAGE_MS, workOf)).toBe(0);
 });

@@ -18,6 +18,8 @@ export interface NodeWork {
   hasWork(): boolean;
   /** Resolves when the log's writes in flight have ended; null if there are none. */
   logWritten(): Promise<void> | null;
+  /** Whether no write and no other node can be waiting for this event loop. Default false. */
+  isAwaitedByNone?(): boolean;
 }
 
 export class NodePriority {
@@ -30,8 +32,9 @@ export class NodePriority {
     this.#node = node;
   }
 
-  get hasSlowCallers(): boolean {
-    return this.#meanMs > SLOW_MS;
+  /** Whether the next result must wait for idle(). */
+  get comesFirst(): boolean {
+    return this.#meanMs > SLOW_MS && this.#node.isAwaitedByNone?.() !== true;
   }
 
   /** Records the time for which a caller has kept the event loop after its result. */

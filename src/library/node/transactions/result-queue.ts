@@ -250,7 +250,7 @@ export class ResultQueue {
   #schedule(): void {
     if (this.#isClosed) return this.#addTasks();
     if (this.#waitsForNode) return;
-    if (!this.#priority.hasSlowCallers) return this.#addTasks();
+    if (!this.#priority.comesFirst) return this.#addTasks();
     if (this.#scheduledTasks > 0 || this.#size === 0) return;
     this.#waitsForNode = true;
     void this.#priority.idle(this.#delayMs()).then(() => {

@@ -27,6 +27,7 @@ x-member: &member
   depends_on:
     kontiki: { condition: service_completed_successfully }
   restart: unless-stopped
+  stop_signal: SIGTERM
   stop_grace_period: 60s
   healthcheck:
     test:

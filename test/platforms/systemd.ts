@@ -1,4 +1,4 @@
-// The systemd unit, set up with the manual's commands. Needs root on Debian, and the packages in DEBIAN_PACKAGES.
+// The systemd unit, set up with the manual's commands. Needs root on Debian, and the packages named below.
 //   npx tsx test/platforms/systemd.ts [unit] [memory] [run]
 // Each scenario is a script in systemd/. `memory` runs in an emulator, because the lab's namespaces enforce no limits.
 
@@ -13,7 +13,8 @@ import { samplesOf } from '../compat/docs/pages.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { step } from './deployment/steps.ts';
 
-const DEBIAN_PACKAGES = ['systemd', 'qemu-system-x86', 'e2fsprogs', 'openssl'];
+const DEBIAN_PACKAGES = ['systemd', 'openssl'];
+const EMULATOR_PACKAGES = ['qemu-system-x86', 'e2fsprogs'];
 /** Names for the manual's blocks of commands, in their order. */
 const MANUAL_STEPS = ['install', 'start', 'record', 'backups', 'limit'];
 const SCENARIOS = ['unit', 'memory', 'run'];
@@ -23,8 +24,9 @@ const scenarios = process.argv.length > 2 ? process.argv.slice(2) : SCENARIOS;
 if (!scenarios.every(name => SCENARIOS.includes(name)))
   throw new Error(`the scenarios are ${SCENARIOS.join(', ')}`);
 if (process.getuid?.() !== 0) throw new Error('this proof creates namespaces, which needs root');
-if (spawnSync('dpkg', ['--status', ...DEBIAN_PACKAGES], { stdio: 'ignore' }).status !== 0)
-  throw new Error(`run: apt-get install --no-install-recommends ${DEBIAN_PACKAGES.join(' ')}`);
+const packages = [...DEBIAN_PACKAGES, ...(scenarios.includes('memory') ? EMULATOR_PACKAGES : [])];
+if (spawnSync('dpkg', ['--status', ...packages], { stdio: 'ignore' }).status !== 0)
+  throw new Error(`run: apt-get install --no-install-recommends ${packages.join(' ')}`);
 
 const folder = temporaryDirectory();
 const system = join(folder, 'system');
@@ -59,9 +61,10 @@ function addRuntime(opt: string): void {
   cpSync(join(root, 'build', archive), join(opt, archive));
   const source = join(import.meta.dirname, 'runtime/seats.c');
   execFileSync('cc', ['-static', '-o', join(opt, 'seats'), source]);
-  const [install, start] = samplesOf(join(root, 'docs/operate/three-machines.md'), 'sh');
+  const [install, start, status] = samplesOf(join(root, 'docs/operate/three-machines.md'), 'sh');
   writeFileSync(join(opt, 'manual/install-run'), install!.text);
   writeFileSync(join(opt, 'manual/start-run'), start!.text);
+  writeFileSync(join(opt, 'manual/status-run'), status!.text);
 }
 
 /** Boots a copy of the system, and ends it when the scenario has printed its exit code. */

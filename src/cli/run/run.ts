@@ -46,6 +46,8 @@ const TLS_VARIABLES = [
   'KONTIKI_PEER_TRUSTED_CA_FILE',
 ] as const;
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
+/** The STOPSIGNAL of the images of nginx and of Apache. Process 1 would ignore them until it is killed. */
+const IMAGE_SIGNALS = ['SIGQUIT', 'SIGWINCH'] as const;
 /** npm passes a Ctrl-C on to a process that the terminal has signalled too. */
 const DUPLICATE_MS = 1000;
 
@@ -139,7 +141,9 @@ function variable(env: Environment, name: string): string | undefined {
 function stopSignal(): AbortSignal {
   const stop = new AbortController();
   let firstAt: number | undefined;
-  for (const signal of SIGNALS)
+  // A terminal sends SIGWINCH when its size changes.
+  const ofImage = IMAGE_SIGNALS.filter(one => one !== 'SIGWINCH' || !process.stdout.isTTY);
+  for (const signal of [...SIGNALS, ...(process.pid === 1 ? ofImage : [])])
     process.on(signal, () => {
       firstAt ??= performance.now();
       if (signal === 'SIGINT' && performance.now() - firstAt > DUPLICATE_MS)

@@ -46,6 +46,7 @@ describe('the check of the values', () => {
     [{ spread: 'auto' }, { placement: EVEN }, 'To keep it, set spread.nodes=DoNotSchedule'],
     [{ volumes: '6Gi' }, {}, 'persistence must stay 5Gi'],
     [{ replicas: 5, image: 'shop:2' }, {}, 'an image that runs already'],
+    [{ replicas: 5, launcher: 'runtime:2' }, {}, 'First deploy shop:1 and runtime:2'],
     [{ replicas: 5 }, { status: { updateRevision: 'other' } }, 'wait for that rollout'],
   ])('refuses %j over %j', (change, live, text) =>
     expect(check(change, live)).rejects.toThrow(text),

@@ -135,7 +135,9 @@ describe.runIf(canRun)('the self-contained build in a bare root', { timeout: 240
     await until(() => logs().includes('Written outside the folder: /data/upload.'), logs);
     expect(logs()).not.toMatch(/WEAK_LOCK|ld\.so|Warning/);
 
-    for (const { pid } of [standby!, other!]) process.kill(pid(), 'SIGTERM');
+    // The stop signals of the images of nginx and Apache.
+    process.kill(standby!.pid(), 'SIGQUIT');
+    process.kill(other!.pid(), 'SIGWINCH');
     expect(await Promise.all([standby!.program.exited, other!.program.exited])).toEqual([0, 0]);
   });
 

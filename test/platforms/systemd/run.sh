@@ -18,7 +18,7 @@ sed -i 's/,10\.0\.0\.2.*//; s/10\.0\.0\.1/127.0.0.2/; s/^DATA_DIR/SHOP_DATA/; s/
 say start
 . manual/start-run
 eventually request PUT /seats/a1 '200 OK'
-eventually command kontiki status --url http://127.0.0.1:3001
+eventually bash manual/status-run
 request PUT /file/var/lib/elsewhere '500 Failed'
 
 say a crash

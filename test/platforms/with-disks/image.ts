@@ -18,6 +18,7 @@ import { ADMIN_URL, ON_ONE_MACHINE } from './release.ts';
 
 const GUIDE = 'docs/guide/existing-image.md';
 const KONTIKI = '/kontiki/bin/kontiki';
+const RUNTIME = `kontiki-runtime:${packageJson().version}`;
 const OLD_SEATS = 10;
 
 const ON_MUSL = `FROM scratch
@@ -56,7 +57,7 @@ type Application = (typeof APPLICATIONS)[number];
 
 /** Needs musl-gcc, a static busybox and Go. */
 export function buildStockImages(project: string, images: string): void {
-  buildImage(root, `kontiki-runtime:${packageJson().version}`, images, 'deploy/runtime.Dockerfile');
+  buildImage(root, RUNTIME, images, 'deploy/runtime.Dockerfile');
   buildOnMusl(join(project, 'musl'), images);
   buildWithPocketBase(join(project, 'pocketbase'), images);
 }
@@ -167,9 +168,12 @@ export const liveFromImageOnCompose = forBoth(async (lab, folder, application) =
   using bookings = new Bookings(lab, 'http://127.0.0.1:8001', 'http://127.0.0.1:8002');
   const result = await underWrites(application, bookings, {
     status: () => manual('app-0 /kontiki/bin/kontiki status'),
-    deploy() {
+    async deploy() {
+      // The runtime gets a new version too, and so a new volume.
+      const podman = ['podman', '--url', `unix://${lab.directory}/podman.sock`];
+      await lab.run([...podman, 'tag', RUNTIME, 'docker.io/library/kontiki-runtime:next']);
       const text = fs.readFileSync(join(folder, '.env'), 'utf8');
-      writeFiles(folder, { '.env': replaced(text, ':1\n', ':2\n') });
+      writeFiles(folder, { '.env': `${replaced(text, ':1\n', ':2\n')}KONTIKI_VERSION=next\n` });
       return manual('--wait $node');
     },
     async kill(member) {

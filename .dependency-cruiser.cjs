@@ -16,6 +16,7 @@ const BELOW_NODE = [
   'base',
   'health',
   'replica',
+  'driver',
   'coordination',
   'raft',
   'members',
@@ -32,20 +33,22 @@ const MODULES = {
   tls: ['base'],
   wire: ['raft'],
   storage: ['base', 'raft', 'wire'],
+  driver: ['base', 'raft', 'wire', 'storage'],
   transport: ['raft', 'wire', 'tls'],
   kv: ['base', 'raft', 'api'],
   members: ['base', 'raft', 'wire'],
   coordination: ['base', 'raft'],
   health: ['base'],
   console: ['base', 'health'],
-  replica: ['base', 'raft', 'members', 'wire', 'storage', 'transport', 'tls'],
+  replica: ['base', 'driver', 'raft', 'members', 'wire', 'storage', 'transport', 'tls'],
   node: BELOW_NODE,
-  stores: ['base', 'raft', 'members', 'replica', 'storage', 'node'],
+  stores: ['base', 'raft', 'members', 'replica', 'driver', 'storage', 'node'],
   instances: [...BELOW_NODE, 'node', 'stores'],
   entry: [...BELOW_NODE, 'node', 'stores', 'instances'],
   server: [
     'base',
     'replica',
+    'driver',
     'members',
     'coordination',
     'console',
@@ -65,6 +68,7 @@ const MODULES = {
     'storage',
     'transport',
     'replica',
+    'driver',
     'coordination',
     'kv',
     'node',
@@ -82,7 +86,7 @@ const MODULES = {
   frameworks: ['base', 'node', 'entry', 'coordination', 'console', 'health', 'sqlite'],
   app: ['base', 'node', 'entry', 'sqlite', 'frameworks'],
   run: [...BELOW_NODE, 'tls', 'console', 'node', 'entry', 'sqlite', 'frameworks', 'app'],
-  testing: ['base', 'raft', 'replica', 'node', 'stores', 'sim'],
+  testing: ['base', 'raft', 'replica', 'driver', 'node', 'stores', 'sim'],
   cli: [
     'base',
     'raft',
@@ -90,6 +94,7 @@ const MODULES = {
     'storage',
     'transport',
     'replica',
+    'driver',
     'kv',
     'grpc',
     'api',
@@ -174,12 +179,17 @@ const RUN_LAYERS = [
 /** The tests of `node` and `stores` use the whole library, and `testCluster()`. */
 const ABOVE_NODE = '^src/library/(node|stores)/.*\\.test\\.ts$';
 
-/** The path in `src` of each module. `cli` is both a folder and a module. */
+const modulesIn = folder =>
+  readdirSync(`${__dirname}/src/${folder}`)
+    .filter(name => !name.includes('.'))
+    .flatMap(name =>
+      name === 'engine' ? modulesIn('core/engine') : [[name, `${folder}/${name}`]],
+    );
+
+/** The path in `src` of each module. `cli` is both a folder and a module, and `core/engine` has four modules. */
 const PATHS = Object.fromEntries(
   Object.keys(FOLDERS).flatMap(folder =>
-    folder === 'cli'
-      ? [[folder, folder]]
-      : readdirSync(`${__dirname}/src/${folder}`).map(name => [name, `${folder}/${name}`]),
+    folder === 'cli' ? [[folder, folder]] : modulesIn(folder),
   ),
 );
 
@@ -209,7 +219,7 @@ function layered(path, layers) {
 }
 
 const pure =
-  'core/(raft|members|wire)|library/instances/(core|lease)|etcd/(api|kv)|verify/(sim|check)';
+  'core/(members|engine/(raft|wire))|library/instances/(core|lease)|etcd/(api|kv)|verify/(sim|check)';
 
 module.exports = {
   forbidden: [
@@ -220,6 +230,7 @@ module.exports = {
         (MODULES[name] ?? []).map(other => PATHS[other]),
       ),
     ),
+    importsOnly('core/engine', ['core/base']),
     ...layered('library/node', NODE_LAYERS),
     ...layered('library/instances', INSTANCE_LAYERS),
     ...layered('library/run', RUN_LAYERS),
@@ -231,7 +242,8 @@ module.exports = {
       from: { path: '^src/library/instances/core/' },
       to: {
         path: '^src/',
-        pathNot: '^src/(core/(base|raft|wire|members)|library/(stores|instances/(core|lease)))/',
+        pathNot:
+          '^src/(core/(base|engine/(raft|wire)|members)|library/(stores|instances/(core|lease)))/',
       },
     },
     {
@@ -261,7 +273,7 @@ module.exports = {
       to: {
         path: '^src/',
         pathNot:
-          '^src/(core/(raft|wire|replica|base/(member-status|text-encoding))|verify/(sim|check)|shared/console/api)',
+          '^src/(core/(engine/(raft|wire|driver)|replica|base/(member-status|text-encoding))|verify/(sim|check)|shared/console/api)',
       },
     },
     {
@@ -273,7 +285,10 @@ module.exports = {
     {
       name: 'core-has-no-dependencies',
       severity: 'error',
-      from: { path: '^src/(core/(raft|wire)|verify/check|etcd/api)/', pathNot: '\\.test\\.ts$' },
+      from: {
+        path: '^src/(core/engine/(raft|wire)|verify/check|etcd/api)/',
+        pathNot: '\\.test\\.ts$',
+      },
       to: { dependencyTypes: ['npm', 'npm-dev', 'core', 'npm-peer', 'npm-optional'] },
     },
     {
@@ -286,7 +301,7 @@ module.exports = {
       name: 'takes-only-types-from-raft',
       severity: 'error',
       from: { path: '^src/(etcd/(kv|server)|shared/coordination)/', pathNot: '\\.test\\.ts$' },
-      to: { path: '^src/core/raft/(?!assert)', dependencyTypesNot: ['type-only'] },
+      to: { path: '^src/core/engine/raft/(?!assert)', dependencyTypesNot: ['type-only'] },
     },
     {
       name: 'no-orphans',

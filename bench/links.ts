@@ -8,8 +8,8 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import type { Message } from '../src/core/raft/messages.ts';
-import type { Entry } from '../src/core/raft/types.ts';
+import type { Message } from '../src/core/engine/raft/messages.ts';
+import type { Entry } from '../src/core/engine/raft/types.ts';
 import { TcpTransport } from '../src/core/transport/tcp/system-transport.ts';
 
 const ENTRY_BYTES = 256;

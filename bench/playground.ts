@@ -2,7 +2,7 @@
 // going back are measured in Node; frames in Chromium, where there is one.
 
 import { servePage } from '../src/cli/demo/page-server.ts';
-import { Raft } from '../src/core/raft/raft.ts';
+import { Raft } from '../src/core/engine/raft/raft.ts';
 import { browserPath, launchBrowser } from '../test/support/browser.ts';
 import { FIRST_LOAD_BYTES_MAX, firstLoadBytes } from '../test/support/first-load.ts';
 import { Player } from '../ui/engine/player.ts';

@@ -5,10 +5,10 @@ import fs from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Entry } from '../src/core/raft/types.ts';
-import { openLogStore } from '../src/core/storage/open.ts';
-import { NodeDisk } from '../src/core/storage/system/disk.ts';
-import { crc32c } from '../src/core/wire/crc32c.ts';
+import type { Entry } from '../src/core/engine/raft/types.ts';
+import { openLogStore } from '../src/core/engine/storage/open.ts';
+import { NodeDisk } from '../src/core/engine/storage/system/disk.ts';
+import { crc32c } from '../src/core/engine/wire/crc32c.ts';
 
 const SECONDS = Number(process.argv[2] ?? 3);
 const DATA = new Uint8Array(256).map((_, i) => (i * 37) & 255);

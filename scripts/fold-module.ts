@@ -1,9 +1,9 @@
-// Assembles src/core/wire/fold.wat. Part of `npm run generate -- codecs`.
+// Assembles src/core/engine/wire/fold.wat. Part of `npm run generate -- codecs`.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import wabt from 'wabt';
 
-export const FOLD_MODULE_FILE = new URL('../src/core/wire/fold-module.ts', import.meta.url);
+export const FOLD_MODULE_FILE = new URL('../src/core/engine/wire/fold-module.ts', import.meta.url);
 
 export async function foldModule(): Promise<string> {
   const source = readFileSync(new URL('fold.wat', FOLD_MODULE_FILE), 'utf8');

@@ -2,7 +2,7 @@
 // edits of test/verify/mutants. Each has a lesson or a seed with which the search for harm begins, and the kinds
 // of trouble that bring it out.
 
-import type { Rule } from '../src/core/raft/trace.ts';
+import type { Rule } from '../src/core/engine/raft/trace.ts';
 import type { Hint } from './engine/hunt.ts';
 
 export const BROKEN_RULES = {

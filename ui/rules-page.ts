@@ -1,7 +1,7 @@
 // Turns docs/internals/figure-2.md into a page beside the playground, so that the links of cited rules work offline.
 // It knows only the Markdown that this file uses: headings, paragraphs, lists and tables.
 
-import type { Rule } from '../src/core/raft/trace.ts';
+import type { Rule } from '../src/core/engine/raft/trace.ts';
 
 export const RULES_PAGE = 'figure-2.html';
 

@@ -10,7 +10,7 @@ import { RULES_PAGE, rulesPage } from './rules-page.ts';
 const root = import.meta.dirname;
 const outDir = resolve(root, '../dist/ui');
 
-const CORE = resolve(root, '../src/core/raft/raft.ts');
+const CORE = resolve(root, '../src/core/engine/raft/raft.ts');
 const RULES = resolve(root, '../docs/internals/figure-2.md');
 
 /** What few visitors need, beside the page: the cores with a rule taken out, the simulator and the rules. */

@@ -1,6 +1,6 @@
 // The lab's network. It delays, loses and duplicates single messages, so it keeps no order unless it is reliable.
 
-import type { Message } from '../../src/core/raft/messages.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
 import type { Prng } from '../../src/verify/sim/time/prng.ts';
 import type { World } from '../../src/verify/sim/time/world.ts';
 

@@ -1,6 +1,6 @@
 // The interface between the scenarios and the two kinds of server: Kontiki's and a student's.
 
-import type { RoleName } from '../../src/core/raft/report.ts';
+import type { RoleName } from '../../src/core/engine/raft/report.ts';
 import type { World } from '../../src/verify/sim/time/world.ts';
 import type { AppliedLog } from './applied-log.ts';
 import type { Failure } from './failure.ts';

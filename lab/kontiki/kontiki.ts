@@ -1,7 +1,7 @@
 // Kontiki as the Raft under test. The simulator's reference model checks every step of every server.
 
-import type { NodeId } from '../../src/core/raft/types.ts';
-import type { Machine } from '../../src/core/replica/driver/machine.ts';
+import type { Machine } from '../../src/core/engine/driver/machine.ts';
+import type { NodeId } from '../../src/core/engine/raft/types.ts';
 import { Judge } from '../../src/verify/sim/oracles/judge.ts';
 import { Shadow } from '../../src/verify/sim/oracles/shadow.ts';
 import { Prng } from '../../src/verify/sim/time/prng.ts';

@@ -3,8 +3,8 @@
 
 import type { Clock } from '../../src/core/base/clock.ts';
 import { KontikiError } from '../../src/core/base/errors.ts';
-import type { Driver } from '../../src/core/replica/driver/driver.ts';
-import type { ProposalSink } from '../../src/core/replica/driver/driver-types.ts';
+import type { Driver } from '../../src/core/engine/driver/driver.ts';
+import type { ProposalSink } from '../../src/core/engine/driver/driver-types.ts';
 import { SessionClient, type SessionTarget } from '../../src/library/node/calls/session-client.ts';
 import type { Process } from '../../src/verify/sim/time/process.ts';
 import { SimClock } from '../../src/verify/sim/time/sim-clock.ts';

@@ -1,7 +1,7 @@
 // The part that the lab's two state machines share: they live in memory, and their snapshot is JSON.
 
-import { type Entry, type LogId, ORIGIN } from '../../src/core/raft/types.ts';
-import type { BookkeepingChanges, Machine } from '../../src/core/replica/driver/machine.ts';
+import type { BookkeepingChanges, Machine } from '../../src/core/engine/driver/machine.ts';
+import { type Entry, type LogId, ORIGIN } from '../../src/core/engine/raft/types.ts';
 import type { Process } from '../../src/verify/sim/time/process.ts';
 
 type Image<State> = [applied: LogId, bookkeeping: [string, string][], state: State];

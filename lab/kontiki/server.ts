@@ -1,14 +1,19 @@
 // One Kontiki server of the lab. Driver, core, write-ahead log and snapshot files are the production code.
 // Clock, disk and network are simulated, and the disk outlives each crash.
 
-import { DEFAULTS, type RaftConfig } from '../../src/core/raft/config.ts';
-import type { RaftReport } from '../../src/core/raft/report.ts';
-import { type Entry, type LogIndex, NO_NODE, type NodeId } from '../../src/core/raft/types.ts';
-import { Driver } from '../../src/core/replica/driver/driver.ts';
-import type { DriverLimits, ReplyCodec } from '../../src/core/replica/driver/driver-types.ts';
-import type { Machine } from '../../src/core/replica/driver/machine.ts';
-import type { Loss } from '../../src/core/storage/memory/inode.ts';
-import { openLogStore } from '../../src/core/storage/open.ts';
+import { Driver } from '../../src/core/engine/driver/driver.ts';
+import type { DriverLimits, ReplyCodec } from '../../src/core/engine/driver/driver-types.ts';
+import type { Machine } from '../../src/core/engine/driver/machine.ts';
+import { DEFAULTS, type RaftConfig } from '../../src/core/engine/raft/config.ts';
+import type { RaftReport } from '../../src/core/engine/raft/report.ts';
+import {
+  type Entry,
+  type LogIndex,
+  NO_NODE,
+  type NodeId,
+} from '../../src/core/engine/raft/types.ts';
+import type { Loss } from '../../src/core/engine/storage/memory/inode.ts';
+import { openLogStore } from '../../src/core/engine/storage/open.ts';
 import { jsonCodec } from '../../src/library/node/interfaces/state-machine.ts';
 import { SimDisk } from '../../src/verify/sim/environment/sim-disk.ts';
 import { tracked, WatchedCore, WatchedStore } from '../../src/verify/sim/oracles/watched.ts';

@@ -1,10 +1,10 @@
 // Kontiki's Transport on the lab's network, for one incarnation of a server. Node ids are server ids plus one.
 
-import type { Message } from '../../src/core/raft/messages.ts';
-import type { NodeId } from '../../src/core/raft/types.ts';
-import type { PeerLink, Transport, TransportEvents } from '../../src/core/transport/transport.ts';
-import { ByteWriter } from '../../src/core/wire/bytes.ts';
-import { encodeMessages } from '../../src/core/wire/message.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import type { NodeId } from '../../src/core/engine/raft/types.ts';
+import { ByteWriter } from '../../src/core/engine/wire/bytes.ts';
+import { encodeMessages } from '../../src/core/engine/wire/message.ts';
+import type { PeerLink, Transport, TransportEvents } from '../../src/core/engine/wire/transport.ts';
 import type { Shadow } from '../../src/verify/sim/oracles/shadow.ts';
 import type { Prng } from '../../src/verify/sim/time/prng.ts';
 import type { Process } from '../../src/verify/sim/time/process.ts';

@@ -1,7 +1,7 @@
 // Immutable copies of a student's fields, and the checks of the values that a student's code hands to the lab.
 
 import { inspect } from 'node:util';
-import type { LogId } from '../../src/core/raft/types.ts';
+import type { LogId } from '../../src/core/engine/raft/types.ts';
 import type { Entry, PersistentState, Raft } from '../skeleton.ts';
 
 export interface Durable extends Readonly<Omit<PersistentState, 'log'>> {

@@ -1,8 +1,8 @@
 // The pages of the manual whose tables come from the sources.
 
 import { readFileSync } from 'node:fs';
-import { DEFAULTS } from '../../src/core/raft/config.ts';
-import { LIMITS } from '../../src/core/replica/driver/driver-types.ts';
+import { LIMITS } from '../../src/core/engine/driver/driver-types.ts';
+import { DEFAULTS } from '../../src/core/engine/raft/config.ts';
 import { REWRITTEN_BYTES_MAX } from '../../src/etcd/kv/commands/append.ts';
 import { SESSIONS_MAX } from '../../src/etcd/kv/commands/session-responses.ts';
 import { ANSWER_BYTES_MAX } from '../../src/etcd/kv/mvcc/response-budget.ts';

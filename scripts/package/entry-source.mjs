@@ -1,6 +1,6 @@
 /** The module in `src` for each folder of entry points in `dist`, which keep the paths with which they were released. */
 const MODULES = {
-  raft: 'core/raft',
+  raft: 'core/engine/raft',
   node: 'library/node',
   sqlite: 'library/sqlite',
   stores: 'library/stores',

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { TRACE_VERSION } from '../../src/core/raft/trace.ts';
+import { TRACE_VERSION } from '../../src/core/engine/raft/trace.ts';
 import { NAMED_PLANS } from '../../src/verify/sim/simulator.ts';
 import { sampledInCi } from '../support/proof.ts';
 import { Program, runHere, runProgram, succeeds } from './program.ts';

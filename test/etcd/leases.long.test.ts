@@ -3,7 +3,7 @@
 
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { KontikiError } from '../../src/core/base/errors.ts';
-import type { ProposalSink } from '../../src/core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../src/core/engine/driver/driver-types.ts';
 import { CompareResult, CompareTarget } from '../../src/etcd/api/kv.ts';
 import { emptyPutRequest, encodePutRequest } from '../../src/etcd/api/kv-codec.ts';
 import { encodeLeaseGrantRequest } from '../../src/etcd/api/lease-codec.ts';

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { pause } from '../../src/core/base/clock.ts';
-import type { Entry } from '../../src/core/raft/types.ts';
+import type { Entry } from '../../src/core/engine/raft/types.ts';
 import {
   CATALOGS,
   type Catalog,

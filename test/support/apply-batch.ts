@@ -1,7 +1,7 @@
 // A batch on a machine, from its first command to its commit, in one go: what the driver does turn by
 // turn.
 
-import type { LogId } from '../../src/core/raft/types.ts';
+import type { LogId } from '../../src/core/engine/raft/types.ts';
 
 interface Batched<C, R> {
   apply(commands: readonly C[]): R[] | null;

@@ -3,13 +3,13 @@
 // checked after every step.
 
 import assert from 'node:assert/strict';
-import { DEFAULTS, type RaftConfig } from '../../src/core/raft/config.ts';
-import { checkState, checkTransition } from '../../src/core/raft/invariants.ts';
-import type { Halt, Input, Ready } from '../../src/core/raft/io.ts';
-import type { Message } from '../../src/core/raft/messages.ts';
-import { Raft } from '../../src/core/raft/raft.ts';
-import type { RaftReport } from '../../src/core/raft/report.ts';
-import type { TraceEvent } from '../../src/core/raft/trace.ts';
+import { DEFAULTS, type RaftConfig } from '../../src/core/engine/raft/config.ts';
+import { checkState, checkTransition } from '../../src/core/engine/raft/invariants.ts';
+import type { Halt, Input, Ready } from '../../src/core/engine/raft/io.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import { Raft } from '../../src/core/engine/raft/raft.ts';
+import type { RaftReport } from '../../src/core/engine/raft/report.ts';
+import type { TraceEvent } from '../../src/core/engine/raft/trace.ts';
 import {
   type Configuration,
   type Entry,
@@ -20,7 +20,7 @@ import {
   ORIGIN,
   type PersistentState,
   type SnapshotMeta,
-} from '../../src/core/raft/types.ts';
+} from '../../src/core/engine/raft/types.ts';
 
 export interface ClusterOptions extends Partial<Omit<RaftConfig, 'id' | 'random'>> {
   /** Storage confirms at once; false leaves it to persist(). */

@@ -2,16 +2,16 @@
 // kill(). Everything that happens is decided by the seed and the test.
 
 import type { KontikiError } from '../../src/core/base/errors.ts';
-import { DEFAULTS, type RaftConfig } from '../../src/core/raft/config.ts';
-import type { Configuration, NodeId } from '../../src/core/raft/types.ts';
-import { Driver } from '../../src/core/replica/driver/driver.ts';
+import { Driver } from '../../src/core/engine/driver/driver.ts';
 import type {
   DriverEvents,
   DriverLimits,
   ProposalSink,
   ReadSink,
   ReplyCodec,
-} from '../../src/core/replica/driver/driver-types.ts';
+} from '../../src/core/engine/driver/driver-types.ts';
+import { DEFAULTS, type RaftConfig } from '../../src/core/engine/raft/config.ts';
+import type { Configuration, NodeId } from '../../src/core/engine/raft/types.ts';
 import { MemoryNetwork, memoryAddress } from '../../src/core/transport/memory.ts';
 import { jsonCodec } from '../../src/library/node/interfaces/state-machine.ts';
 import { FakeDisk, FakeStore } from './fake-store.ts';

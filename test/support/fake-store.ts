@@ -9,16 +9,16 @@ import type {
   NodeId,
   PersistentState,
   SnapshotMeta,
-} from '../../src/core/raft/types.ts';
-import type { Done } from '../../src/core/storage/disk.ts';
+} from '../../src/core/engine/raft/types.ts';
+import type { Done } from '../../src/core/engine/storage/disk.ts';
 import type {
   Identity,
   LogBatch,
   LogStore,
   SnapshotReader,
   SnapshotWriter,
-} from '../../src/core/storage/log-store.ts';
-import { StorageError } from '../../src/core/storage/log-store.ts';
+} from '../../src/core/engine/storage/log-store.ts';
+import { StorageError } from '../../src/core/engine/storage/log-store.ts';
 
 export class FakeDisk {
   hardState: HardState | null = null;

@@ -1,8 +1,8 @@
 // A Transport that only remembers what was sent, for tests of one driver with a scripted core.
 
-import type { Message } from '../../src/core/raft/messages.ts';
-import type { PeerLink, Transport, TransportEvents } from '../../src/core/transport/transport.ts';
-import type { PeerAddress } from '../../src/core/wire/introduction.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import type { PeerAddress } from '../../src/core/engine/wire/introduction.ts';
+import type { PeerLink, Transport, TransportEvents } from '../../src/core/engine/wire/transport.ts';
 
 export class FakeTransport implements Transport {
   /** The messages of each send() call. */

@@ -1,7 +1,7 @@
 // Random days of a small cluster whose machines are exchanged, moved, cut off and wiped, never more of them
 // at a time than it can bear. Same seed, same day.
 
-import type { NodeId } from '../../src/core/raft/types.ts';
+import type { NodeId } from '../../src/core/engine/raft/types.ts';
 import { type Counter, NodeCluster } from './node-cluster.ts';
 import { stormClock } from './storm-seeds.ts';
 import { seededRandom } from './virtual-clock.ts';

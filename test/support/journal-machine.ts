@@ -1,13 +1,13 @@
 // A state machine for tests that shows what it was given: it keeps every command and batch. Durable
 // or in memory, as a test asks; a durable one keeps its state in a JournalDisk.
 
-import type { Entry, LogId } from '../../src/core/raft/types.ts';
-import { ORIGIN } from '../../src/core/raft/types.ts';
 import type {
   AwaitedResults,
   BookkeepingChanges,
   Machine,
-} from '../../src/core/replica/driver/machine.ts';
+} from '../../src/core/engine/driver/machine.ts';
+import type { Entry, LogId } from '../../src/core/engine/raft/types.ts';
+import { ORIGIN } from '../../src/core/engine/raft/types.ts';
 
 interface State {
   applied: LogId;

@@ -1,9 +1,9 @@
 // How long a cluster is without a leader when its leader dies: cores with the production settings, over
 // links and disks that take time, on a virtual clock. Thousands of deaths take a second.
 
-import type { Message } from '../../src/core/raft/messages.ts';
-import { Raft } from '../../src/core/raft/raft.ts';
-import { type NodeId, ORIGIN } from '../../src/core/raft/types.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import { Raft } from '../../src/core/engine/raft/raft.ts';
+import { type NodeId, ORIGIN } from '../../src/core/engine/raft/types.ts';
 import { driverSettings } from '../../src/core/replica/settings.ts';
 import { EventQueue } from '../../src/verify/sim/time/event-queue.ts';
 import { Prng } from '../../src/verify/sim/time/prng.ts';

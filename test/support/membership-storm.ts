@@ -1,6 +1,6 @@
 // Members are removed, added, killed and cut off, with no wait for one change to end before the next begins.
 
-import type { NodeId } from '../../src/core/raft/types.ts';
+import type { NodeId } from '../../src/core/engine/raft/types.ts';
 import type { KontikiNode } from '../../src/library/node/runtime/node.ts';
 import { type Counter, NodeCluster, type Start } from './node-cluster.ts';
 import { stormClock } from './storm-seeds.ts';

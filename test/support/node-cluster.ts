@@ -1,10 +1,10 @@
 // The nodes that users embed, in virtual time: each with a disk of its own that outlives it, and that a
 // test may lose, an address that a test may change, and an event loop that a test may freeze.
 
-import type { NodeId } from '../../src/core/raft/types.ts';
+import type { NodeId } from '../../src/core/engine/raft/types.ts';
+import { MemoryDisk } from '../../src/core/engine/storage/memory/disk.ts';
 import { storageOn } from '../../src/core/replica/system-storage.ts';
 import { memoryTransport } from '../../src/core/replica/system-transport.ts';
-import { MemoryDisk } from '../../src/core/storage/memory/disk.ts';
 import { MemoryNetwork } from '../../src/core/transport/memory.ts';
 import type { AnyStateMachine } from '../../src/library/node/interfaces/state-machine.ts';
 import {

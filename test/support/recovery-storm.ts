@@ -1,7 +1,7 @@
 // People who lost a majority, and try everything: they recover one member or several, start others with their
 // old data, wipe some, stop all of them again. Same seed, same day.
 
-import type { NodeId } from '../../src/core/raft/types.ts';
+import type { NodeId } from '../../src/core/engine/raft/types.ts';
 import { recoverCluster } from '../../src/library/entry/recover-cluster.ts';
 import { NodeCluster } from './node-cluster.ts';
 import { stormClock } from './storm-seeds.ts';

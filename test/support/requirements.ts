@@ -12,7 +12,7 @@ export const MISSING = 'missing requirement: ';
  * runs them too, and skips nothing.
  */
 export const MACHINE_NEEDS: Readonly<Record<string, string>> = {
-  'src/core/storage/system/direct-io.test.ts': 'ext4 or XFS',
+  'src/core/engine/storage/system/direct-io.test.ts': 'ext4 or XFS',
   'src/core/tls/private-secret.test.ts': 'root',
   'src/core/transport/tcp/transport.test.ts': 'IPv6',
   'src/etcd/server/network/listen.test.ts': 'IPv6',

@@ -1,11 +1,11 @@
 // A core that decides nothing: tests put in what it shall say, and look at what it was told.
 
-import type { Input, Ready } from '../../src/core/raft/io.ts';
-import type { AppendRequest } from '../../src/core/raft/messages.ts';
-import type { RaftReport } from '../../src/core/raft/report.ts';
-import type { Entry, LogIndex } from '../../src/core/raft/types.ts';
-import { NO_DATA, ORIGIN } from '../../src/core/raft/types.ts';
-import type { RaftCore } from '../../src/core/replica/driver/driver-types.ts';
+import type { RaftCore } from '../../src/core/engine/driver/driver-types.ts';
+import type { Input, Ready } from '../../src/core/engine/raft/io.ts';
+import type { AppendRequest } from '../../src/core/engine/raft/messages.ts';
+import type { RaftReport } from '../../src/core/engine/raft/report.ts';
+import type { Entry, LogIndex } from '../../src/core/engine/raft/types.ts';
+import { NO_DATA, ORIGIN } from '../../src/core/engine/raft/types.ts';
 
 const EMPTY: Omit<Ready, 'number'> = {
   hardState: null,

@@ -1,9 +1,9 @@
 // One driver on a scripted core, with a store, transport and state machine that record what they are given.
 
-import { DEFAULTS } from '../../src/core/raft/config.ts';
-import type { Ready } from '../../src/core/raft/io.ts';
-import { Driver } from '../../src/core/replica/driver/driver.ts';
-import type { DriverOptions } from '../../src/core/replica/driver/driver-types.ts';
+import { Driver } from '../../src/core/engine/driver/driver.ts';
+import type { DriverOptions } from '../../src/core/engine/driver/driver-types.ts';
+import { DEFAULTS } from '../../src/core/engine/raft/config.ts';
+import type { Ready } from '../../src/core/engine/raft/io.ts';
 import { FakeDisk, FakeStore } from './fake-store.ts';
 import { FakeTransport } from './fake-transport.ts';
 import { JournalMachine } from './journal-machine.ts';

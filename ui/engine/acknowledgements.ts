@@ -1,9 +1,9 @@
 // Checks that acknowledgements are true and stay true. A core that breaks this stops a server long before Figure 3
 // is broken, and the server that stops is not always the one with the mistake.
 
-import type { Message } from '../../src/core/raft/messages.ts';
-import type { RaftReport } from '../../src/core/raft/report.ts';
-import type { LogIndex, NodeId, Term } from '../../src/core/raft/types.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import type { RaftReport } from '../../src/core/engine/raft/report.ts';
+import type { LogIndex, NodeId, Term } from '../../src/core/engine/raft/types.ts';
 import type { Broken } from './frame.ts';
 import type { Server } from './server.ts';
 

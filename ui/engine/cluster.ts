@@ -1,9 +1,9 @@
 // The simulated world of one run: servers with the production core, a clock, a network and disks. It
 // goes on from step to step; the same run always gives the same steps and the same hashes.
 
-import type { Halt, Ready } from '../../src/core/raft/io.ts';
-import type { TraceEvent } from '../../src/core/raft/trace.ts';
-import { type Entry, NO_DATA, type NodeId } from '../../src/core/raft/types.ts';
+import type { Halt, Ready } from '../../src/core/engine/raft/io.ts';
+import type { TraceEvent } from '../../src/core/engine/raft/trace.ts';
+import { type Entry, NO_DATA, type NodeId } from '../../src/core/engine/raft/types.ts';
 import { EventQueue } from '../../src/verify/sim/time/event-queue.ts';
 import { mix32, Prng } from '../../src/verify/sim/time/prng.ts';
 import { Acknowledgements } from './acknowledgements.ts';

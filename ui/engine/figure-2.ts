@@ -1,7 +1,7 @@
 // The rules of Figure 2 that can be judged from the states of servers alone. The playground applies them to a pasted
 // log, and the lab (lab/student) to a running Raft.
 
-import type { LogId } from '../../src/core/raft/types.ts';
+import type { LogId } from '../../src/core/engine/raft/types.ts';
 
 /** RV2: whether a log that ends at `a` is more up to date than one that ends at `b` (§5.4.1). */
 export function isMoreUpToDate(a: LogId, b: LogId): boolean {

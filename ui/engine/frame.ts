@@ -1,16 +1,16 @@
 // What the page draws: plain data that crosses from the worker. Frames share what has not changed.
 
-import type { Halt } from '../../src/core/raft/io.ts';
-import type { Message } from '../../src/core/raft/messages.ts';
-import type { ProgressState, RoleName } from '../../src/core/raft/report.ts';
-import type { Citation, TraceState } from '../../src/core/raft/trace.ts';
+import type { Halt } from '../../src/core/engine/raft/io.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import type { ProgressState, RoleName } from '../../src/core/engine/raft/report.ts';
+import type { Citation, TraceState } from '../../src/core/engine/raft/trace.ts';
 import type {
   Configuration,
   EntryKind,
   LogId,
   LogIndex,
   NodeId,
-} from '../../src/core/raft/types.ts';
+} from '../../src/core/engine/raft/types.ts';
 import type { RaftProperty } from '../../src/verify/check/raft-spec/properties.ts';
 import type { Act } from './run.ts';
 

@@ -2,7 +2,7 @@
 // few things going wrong, and then as little of them as still does it. What the production core does as well
 // under the same trouble is not the rule's doing.
 
-import { Raft } from '../../src/core/raft/raft.ts';
+import { Raft } from '../../src/core/engine/raft/raft.ts';
 import { Chaos, type Wanted } from './chaos.ts';
 import { Cluster } from './cluster.ts';
 import type { Property, Step } from './frame.ts';

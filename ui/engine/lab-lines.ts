@@ -1,7 +1,7 @@
 // The recording of a scenario, as `npm run lab -- --open` serves it (lab/cluster/recorder.ts): one JSON object a line.
 
-import type { Message } from '../../src/core/raft/messages.ts';
-import type { RoleName } from '../../src/core/raft/report.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import type { RoleName } from '../../src/core/engine/raft/report.ts';
 import { type LabOperation, readOperations } from './lab-history.ts';
 import { Problem } from './problem.ts';
 import type { LineReader, Seen } from './seen.ts';

@@ -1,8 +1,8 @@
 // The state machine of the playground: a few keys, put and append, as in the course's lab. Repeats of
 // a client's command are recognized by the same table of sessions that production nodes use.
 
-import type { Entry } from '../../src/core/raft/types.ts';
-import { SessionTable } from '../../src/core/replica/driver/apply/sessions.ts';
+import { SessionTable } from '../../src/core/engine/driver/apply/sessions.ts';
+import type { Entry } from '../../src/core/engine/raft/types.ts';
 
 const SESSIONS_MAX = 100;
 const decoder = new TextDecoder();

@@ -1,8 +1,8 @@
 // The network between the servers: messages with a time of arrival, links that can be cut, and what a
 // person does to a message on its way.
 
-import type { Message } from '../../src/core/raft/messages.ts';
-import type { Entry, LogId, NodeId } from '../../src/core/raft/types.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import type { Entry, LogId, NodeId } from '../../src/core/engine/raft/types.ts';
 import type { Prng } from '../../src/verify/sim/time/prng.ts';
 import type { Flight } from './frame.ts';
 import { textOf } from './machine.ts';

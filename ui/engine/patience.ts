@@ -1,8 +1,8 @@
 // Whether the cluster gets on: while all servers run and reach each other, somebody has to lead, and what
 // a leader has taken on has to be answered. Raft promises no time for it; this waits for several elections.
 
-import type { Halt } from '../../src/core/raft/io.ts';
-import type { NodeId } from '../../src/core/raft/types.ts';
+import type { Halt } from '../../src/core/engine/raft/io.ts';
+import type { NodeId } from '../../src/core/engine/raft/types.ts';
 import type { Broken } from './frame.ts';
 import type { Requests } from './requests.ts';
 import type { Server } from './server.ts';

@@ -1,7 +1,7 @@
 // A run that happened elsewhere, to walk through like one of our own: nothing can be done in it, and the
 // properties of Figure 3 are judged by what was seen.
 
-import type { TraceState } from '../../src/core/raft/trace.ts';
+import type { TraceState } from '../../src/core/engine/raft/trace.ts';
 import { RaftProperties } from '../../src/verify/check/raft-spec/properties.ts';
 import { Causes, type Misstep } from './causes.ts';
 import { Coverage, isLogInDoubt, type Uncovered } from './coverage.ts';

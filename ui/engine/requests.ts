@@ -1,8 +1,8 @@
 // What clients have asked and were told. A server answers for an entry when it applies it at the place
 // and in the term that the leader named; another entry there, or one of a later term before it, means that the request is lost.
 
-import type { Ready } from '../../src/core/raft/io.ts';
-import type { Entry, LogId, LogIndex, NodeId } from '../../src/core/raft/types.ts';
+import type { Ready } from '../../src/core/engine/raft/io.ts';
+import type { Entry, LogId, LogIndex, NodeId } from '../../src/core/engine/raft/types.ts';
 import type { Broken, RequestView } from './frame.ts';
 import type { Server } from './server.ts';
 

@@ -1,7 +1,7 @@
 // A run is what decides it: settings with a seed, and what was done to the cluster after which step.
 // Everything else (stepping back, branching, links) follows from running it again.
 
-import type { ConfigChange, NodeId } from '../../src/core/raft/types.ts';
+import type { ConfigChange, NodeId } from '../../src/core/engine/raft/types.ts';
 
 export interface Settings {
   readonly seed: number;

@@ -1,8 +1,8 @@
 // What a log file tells of servers that ran elsewhere, in another language perhaps: at some moment a
 // server had this term, this role, this log.
 
-import type { Message } from '../../src/core/raft/messages.ts';
-import type { RoleName } from '../../src/core/raft/report.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import type { RoleName } from '../../src/core/engine/raft/report.ts';
 import type { Cell } from './frame.ts';
 import type { Example } from './lines/kinds.ts';
 

@@ -1,11 +1,11 @@
 // One server: the production core between a simulated disk and the state machine, driven as
-// src/core/raft/io.ts asks. It holds no rule of Raft; what it does is store, send, apply and tell.
+// src/core/engine/raft/io.ts asks. It holds no rule of Raft; what it does is store, send, apply and tell.
 
-import { DEFAULTS } from '../../src/core/raft/config.ts';
-import type { Halt, Input, Ready, SnapshotWrite } from '../../src/core/raft/io.ts';
-import type { Message } from '../../src/core/raft/messages.ts';
-import type { Raft } from '../../src/core/raft/raft.ts';
-import type { TraceEvent } from '../../src/core/raft/trace.ts';
+import { DEFAULTS } from '../../src/core/engine/raft/config.ts';
+import type { Halt, Input, Ready, SnapshotWrite } from '../../src/core/engine/raft/io.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import type { Raft } from '../../src/core/engine/raft/raft.ts';
+import type { TraceEvent } from '../../src/core/engine/raft/trace.ts';
 import {
   type Configuration,
   type Entry,
@@ -13,7 +13,7 @@ import {
   type NodeId,
   ORIGIN,
   type SnapshotMeta,
-} from '../../src/core/raft/types.ts';
+} from '../../src/core/engine/raft/types.ts';
 import type { Broken } from './frame.ts';
 import { KeyMachine } from './machine.ts';
 import type { Settings } from './run.ts';

@@ -1,6 +1,6 @@
 // How much a step matters to somebody who watches.
 
-import type { Citation, TraceState } from '../../src/core/raft/trace.ts';
+import type { Citation, TraceState } from '../../src/core/engine/raft/trace.ts';
 import type { Cause, Size, Step } from './frame.ts';
 
 /** Refusals are worth a look although they change nothing. */

@@ -1,6 +1,6 @@
 // All that the page can ask of the worker. One lesson or run is open at a time.
 
-import { Raft } from '../../src/core/raft/raft.ts';
+import { Raft } from '../../src/core/engine/raft/raft.ts';
 import type { SimulateOptions } from '../../src/verify/sim/types.ts';
 import { hintOf } from '../broken.ts';
 import { HARMFUL } from '../lessons/harmful.ts';

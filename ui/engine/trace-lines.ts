@@ -2,8 +2,8 @@
 // names only the last entry of a log. The rest follows, since an entry of an index and a term has the
 // same entries before it in every log, and the one leader of its term appended it behind its own last.
 
-import { TRACE_VERSION, type TraceEvent } from '../../src/core/raft/trace.ts';
-import type { LogId } from '../../src/core/raft/types.ts';
+import { TRACE_VERSION, type TraceEvent } from '../../src/core/engine/raft/trace.ts';
+import type { LogId } from '../../src/core/engine/raft/types.ts';
 import { Problem } from './problem.ts';
 import type { LineReader, Received, Seen } from './seen.ts';
 

@@ -1,10 +1,10 @@
 // The servers as the page draws them. A view is made anew only for the server that a step has touched,
 // and what it holds is told to the judge of Figure 3's properties on the way.
 
-import type { Raft } from '../../src/core/raft/raft.ts';
-import type { ProgressReport, RaftReport } from '../../src/core/raft/report.ts';
-import type { TraceState } from '../../src/core/raft/trace.ts';
-import { type Entry, type LogId, type NodeId, ORIGIN } from '../../src/core/raft/types.ts';
+import type { Raft } from '../../src/core/engine/raft/raft.ts';
+import type { ProgressReport, RaftReport } from '../../src/core/engine/raft/report.ts';
+import type { TraceState } from '../../src/core/engine/raft/trace.ts';
+import { type Entry, type LogId, type NodeId, ORIGIN } from '../../src/core/engine/raft/types.ts';
 import { RaftProperties } from '../../src/verify/check/raft-spec/properties.ts';
 import type { Broken, Cell, PeerView, ServerView, Spell } from './frame.ts';
 import { textOf } from './machine.ts';

@@ -1,6 +1,6 @@
 // What is real, what is simulated, and what each lesson sets apart from production nodes.
 
-import { DEFAULTS } from '../../src/core/raft/config.ts';
+import { DEFAULTS } from '../../src/core/engine/raft/config.ts';
 import type { BrokenRule } from '../broken.ts';
 import { USUAL } from '../engine/run.ts';
 import { LESSONS } from '../lessons/index.ts';

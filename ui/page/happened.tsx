@@ -1,7 +1,7 @@
 // The last steps in words, the newest in full: which rule acted, and what it said.
 
 import { useComputed } from '@preact/signals';
-import type { Citation } from '../../src/core/raft/trace.ts';
+import type { Citation } from '../../src/core/engine/raft/trace.ts';
 import { type BrokenRule, DISOBEYED } from '../broken.ts';
 import { concedes } from '../engine/departures.ts';
 import type { Step } from '../engine/frame.ts';

@@ -1,7 +1,7 @@
 // The core and the checker remark on a step in terse English, with servers as numbers. Here are those remarks as
 // the page says them. In a pattern, `#` is a number, `@` a server's number and `*` any text; `$1` is the first of them.
 
-import type { RefusalReason } from '../../src/core/raft/messages.ts';
+import type { RefusalReason } from '../../src/core/engine/raft/messages.ts';
 
 type Remark = readonly [pattern: string, zh: string, en?: string];
 

@@ -1,9 +1,9 @@
 // What a language has to say. Lessons have one text for each stop, the first of them before anything
 // has happened. `code` stands between backticks.
 
-import type { Message } from '../../src/core/raft/messages.ts';
-import type { RoleName } from '../../src/core/raft/report.ts';
-import type { Rule } from '../../src/core/raft/trace.ts';
+import type { Message } from '../../src/core/engine/raft/messages.ts';
+import type { RoleName } from '../../src/core/engine/raft/report.ts';
+import type { Rule } from '../../src/core/engine/raft/trace.ts';
 import type { BrokenGroup, BrokenRule } from '../broken.ts';
 import type { Property, Size } from '../engine/frame.ts';
 import type { ProblemName } from '../engine/problem.ts';

@@ -5,7 +5,7 @@ import { rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { NO_NODE } from '../../core/raft/types.ts';
+import { NO_NODE } from '../../core/engine/raft/types.ts';
 import type { NodeDriver } from '../../core/replica/replica.ts';
 import { CONFIG_DEFAULTS, type ServerConfig } from '../../etcd/server/config/config.ts';
 import type { Logger } from '../../etcd/server/config/logger.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Entry, NO_DATA } from '../../core/raft/types.ts';
+import { type Entry, NO_DATA } from '../../core/engine/raft/types.ts';
 import { CommandTag } from '../../etcd/kv/commands/command-tag.ts';
 import { logsText, type ServerLog } from './demo-logs.ts';
 import { putCommand } from './demo-writes.ts';

@@ -1,7 +1,7 @@
 // The demo's key `l`: the end of each server's log, side by side. Pure, so that it can be tested.
 
-import { unreachable } from '../../core/raft/assert.ts';
-import type { Entry, LogIndex } from '../../core/raft/types.ts';
+import { unreachable } from '../../core/engine/raft/assert.ts';
+import type { Entry, LogIndex } from '../../core/engine/raft/types.ts';
 import { decodeDeleteRangeRequest, decodePutRequest } from '../../etcd/api/kv-codec.ts';
 import { ProtoError } from '../../etcd/api/proto-error.ts';
 import { decodeAppendRequest } from '../../etcd/api/store-codec.ts';

@@ -1,6 +1,6 @@
 // The demo's partitions. They wrap the host that the demo gives its servers, so a server has no way to cause one.
 
-import { NO_NODE, type NodeId } from '../../core/raft/types.ts';
+import { NO_NODE, type NodeId } from '../../core/engine/raft/types.ts';
 import type { TransportKind } from '../../core/replica/kinds.ts';
 import type { ServerHost } from '../../etcd/server/startup/host.ts';
 import { systemServerHost } from '../../etcd/server/system-host.ts';

@@ -3,7 +3,7 @@
 
 import { call } from '../../core/base/call.ts';
 import type { KontikiError } from '../../core/base/errors.ts';
-import type { LogId } from '../../core/raft/types.ts';
+import type { LogId } from '../../core/engine/raft/types.ts';
 import type { DemoCluster, DemoNode } from './demo-cluster.ts';
 import { putCommand } from './demo-writes.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { KontikiError } from '../../core/base/errors.ts';
-import { LostLogError, NotRepairedError } from '../../core/replica/driver/errors.ts';
-import { haltError } from '../../core/replica/driver/halt-error.ts';
-import { RemovedError } from '../../core/storage/data-loss-marker.ts';
+import { LostLogError, NotRepairedError } from '../../core/engine/driver/errors.ts';
+import { haltError } from '../../core/engine/driver/halt-error.ts';
+import { RemovedError } from '../../core/engine/storage/data-loss-marker.ts';
 import { failureAdvice } from '../../etcd/server/advice/failure-advice.ts';
 import { formatReport } from '../terminal/report.ts';
 import { nodeFailureReport, stopReport } from './node-advice.ts';

@@ -1,7 +1,7 @@
 // Code shared by the snapshot commands: progress, Ctrl-C, error messages and the final summary.
 
 import { setImmediate } from 'node:timers/promises';
-import { StorageError } from '../../core/storage/log-store.ts';
+import { StorageError } from '../../core/engine/storage/log-store.ts';
 import { BackendError } from '../../etcd/kv/backend/backend.ts';
 import { SnapshotError } from '../../etcd/server/backup/bolt-format.ts';
 import type { Pause, SnapshotSummary } from '../../etcd/server/backup/snapshot-file.ts';

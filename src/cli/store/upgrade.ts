@@ -1,7 +1,7 @@
 // `kontiki upgrade`: shows the progress of a rolling upgrade, and finishes it.
 
 import { buildCommand } from '@stricli/core';
-import { WIRE_VERSION } from '../../core/wire/message.ts';
+import { WIRE_VERSION } from '../../core/engine/wire/message.ts';
 import type { UpgradeResponse } from '../../etcd/api/store.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

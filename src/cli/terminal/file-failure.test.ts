@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { startError } from '../../core/replica/driver/errors.ts';
+import { startError } from '../../core/engine/driver/errors.ts';
 import { fileFailure } from './file-failure.ts';
 
 const system = (fields: object) => Object.assign(new Error('of the system'), fields);

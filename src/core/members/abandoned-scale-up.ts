@@ -3,7 +3,7 @@
 //
 // A restart in the middle of a rollout looks the same, except that a member with the new list answers.
 
-import type { NodeId } from '../raft/types.ts';
+import type { NodeId } from '../engine/raft/types.ts';
 import type { MembershipVersion } from './address-book.ts';
 import type { Context } from './context.ts';
 import { type ListId, listId } from './declarations.ts';

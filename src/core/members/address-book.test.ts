@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Configuration, NodeId } from '../raft/types.ts';
-import { derivedBirth, derivedCluster } from '../wire/derived-identity.ts';
-import { FORMATS_MIN } from '../wire/message.ts';
+import type { Configuration, NodeId } from '../engine/raft/types.ts';
+import { derivedBirth, derivedCluster } from '../engine/wire/derived-identity.ts';
+import { FORMATS_MIN } from '../engine/wire/message.ts';
 import {
   AddressBook,
   encodeAddressBook,

@@ -1,8 +1,8 @@
 // A node without data probes its peers, and collects the facts for its start-up decision (start/empty.ts). It may have
 // voted with a disk that is now lost, so it has no links, and neither votes nor acknowledges.
 
-import type { NodeId } from '../raft/types.ts';
-import type { Introduction, KnownMember } from '../wire/introduction.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import type { Introduction, KnownMember } from '../engine/wire/introduction.ts';
 import { Application } from './application.ts';
 import type { Context } from './context.ts';
 import { encodeEmptyNodeStatus } from './empty-node-status.ts';

@@ -1,6 +1,6 @@
 // The request of a node without data to be added by automatic membership. It travels in the node's handshake.
 
-import type { Introduction } from '../wire/introduction.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import {
   type Declarations,
   isListIds,

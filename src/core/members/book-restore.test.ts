@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NO_DATA } from '../raft/types.ts';
+import { NO_DATA } from '../engine/raft/types.ts';
 import { AddressBook, firstConfig, listsReplica } from './address-book.ts';
 
 const member = (id: number) => ({ id, address: `host-${id}:1`, birth: 10 * id });

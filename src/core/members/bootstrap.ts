@@ -1,8 +1,8 @@
 // Executes the start-up plan of an empty node: joining, bootstrapping, or the next step of a restore.
 
 import { randomId } from '../base/clock.ts';
-import { assert } from '../raft/assert.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import { assert } from '../engine/raft/assert.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import { firstConfig } from './address-book.ts';
 import type { Admission } from './admission.ts';
 import { type Context, idsOf } from './context.ts';

@@ -5,7 +5,7 @@
 // A deploy on an empty disk looks the same while its old process still runs. So the contest also ends when the original
 // yields: all its members stop in order, and the copy has all their writes. A member that starts again reopens it.
 
-import type { LogIndex, NodeId } from '../raft/types.ts';
+import type { LogIndex, NodeId } from '../engine/raft/types.ts';
 import {
   contestedBy,
   hasYielded,

@@ -1,8 +1,8 @@
 // The data shared by all states of the core: settings, address book, the facts of this step, and pending effects.
 
-import { assert } from '../raft/assert.ts';
-import { NO_NODE, type NodeId } from '../raft/types.ts';
-import type { Introduction, PeerAddress } from '../wire/introduction.ts';
+import { assert } from '../engine/raft/assert.ts';
+import { NO_NODE, type NodeId } from '../engine/raft/types.ts';
+import type { Introduction, PeerAddress } from '../engine/wire/introduction.ts';
 import { AddressBook, listsReplica, type MembershipVersion } from './address-book.ts';
 import type { Effect, Facts, Link, MembersSettings } from './io.ts';
 import type { Notice } from './notices.ts';

@@ -1,7 +1,7 @@
 // The status that a named node without data may add to its handshake, as JSON in the field `card`. Releases before 0.4
 // ignore it.
 
-import type { Introduction } from '../wire/introduction.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import { isAddressList } from './declarations.ts';
 
 /** Set by a node that does not agree to an empty cluster (restore.ts). */

@@ -2,8 +2,8 @@
 // that was never committed for a later re-addition. So a node without a leader asks its peers whether they list it. A
 // peer may lag, so its answer only leads to a log message and never stops the node.
 
-import { NO_NODE } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import { NO_NODE } from '../engine/raft/types.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import type { Context } from './context.ts';
 import { MembershipPoll } from './poll.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { utf8Of } from '../base/utf8.ts';
-import type { LogId, Mark } from '../raft/types.ts';
+import type { LogId, Mark } from '../engine/raft/types.ts';
 import { type ClusterHistory, compareHistories, type Evidence, evidenceOf } from './fork.ts';
 
 const mark = (index: number, term: number, value = term): Mark => ({ index, term, value });

@@ -6,9 +6,9 @@
 //   unknown   anything else: the end of the log or its mark is lost, the cluster lacks an uncommitted entry or sends no
 //             marks, or the files are another cluster's
 
-import { isSameMark } from '../raft/extensions/marks.ts';
-import type { History, LogId, LogIndex, Mark, PartialHistory } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import { isSameMark } from '../engine/raft/extensions/marks.ts';
+import type { History, LogId, LogIndex, Mark, PartialHistory } from '../engine/raft/types.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import { clusterIn } from './address-book.ts';
 
 export type Comparison =

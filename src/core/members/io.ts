@@ -6,9 +6,15 @@
 // succeeds as `appended` and `applied`. The core never calls its host.
 
 import type { Random } from '../base/clock.ts';
-import type { ConfigChange, Configuration, History, LogIndex, NodeId } from '../raft/types.ts';
-import type { HelloRefusal } from '../wire/handshake.ts';
-import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
+import type {
+  ConfigChange,
+  Configuration,
+  History,
+  LogIndex,
+  NodeId,
+} from '../engine/raft/types.ts';
+import type { HelloRefusal } from '../engine/wire/handshake.ts';
+import type { Introduction, Origin, PeerAddress } from '../engine/wire/introduction.ts';
 import type { ConfigEntry } from './address-book.ts';
 import type { LineageChoices, LineageRecord } from './lineage.ts';
 import type { LocationProblem, Notice } from './notices.ts';

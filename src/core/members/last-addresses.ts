@@ -1,8 +1,8 @@
 // The last known address of each member. A member that has moved reports its new address in each handshake, and is
 // dialed there before the leader has written it into the address book.
 
-import type { NodeId } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import type { MemberRecord } from './address-book.ts';
 import { type Context, idsOf } from './context.ts';
 

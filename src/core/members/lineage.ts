@@ -1,8 +1,8 @@
 // The lineage of a cluster: who it is, and which clusters came before it (docs/adr/0035). The address book holds the
 // predecessors. Backups and the records in the backup location hold the whole lineage, as JSON with these property names.
 
-import type { LogIndex, NodeId } from '../raft/types.ts';
-import type { PeerAddress } from '../wire/introduction.ts';
+import type { LogIndex, NodeId } from '../engine/raft/types.ts';
+import type { PeerAddress } from '../engine/wire/introduction.ts';
 import type { MembershipVersion } from './address-book.ts';
 
 const VERSION = 1;

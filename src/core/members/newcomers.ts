@@ -1,8 +1,8 @@
 // Empty nodes that have probed this node in order to join.
 
-import { majority } from '../raft/quorum.ts';
-import type { NodeId } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import { majority } from '../engine/raft/quorum.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import { listsReplica, type MembershipVersion } from './address-book.ts';
 import type { WaitReason } from './notices.ts';
 

@@ -6,10 +6,10 @@
 //   the node is no member                  -> add it as a learner
 //   it is a learner that has caught up     -> make it a voter, and drop it from the pending members
 
-import { isMember } from '../raft/quorum.ts';
-import type { ConfigChange, NodeId } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
-import { FORMATS_MIN } from '../wire/message.ts';
+import { isMember } from '../engine/raft/quorum.ts';
+import type { ConfigChange, NodeId } from '../engine/raft/types.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
+import { FORMATS_MIN } from '../engine/wire/message.ts';
 import type { MemberRecord, MembershipVersion, PendingMember } from './address-book.ts';
 import { awaitsDeclaration, type Declarations } from './declarations.ts';
 import { emptyNodeStatusOf } from './empty-node-status.ts';

@@ -1,8 +1,8 @@
 // Notices for the operator, as codes with their data. replica/members/texts.ts turns them into messages.
 
 import type { Advice } from '../base/advice/advice.ts';
-import type { NodeId } from '../raft/types.ts';
-import type { PeerAddress } from '../wire/introduction.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import type { PeerAddress } from '../engine/wire/introduction.ts';
 import type { LineageRecord, Voter } from './lineage.ts';
 import type { NoChoice, StoredBackup } from './start/choose-backup.ts';
 

@@ -1,8 +1,8 @@
 // Detects a split brain from handshakes: nodes that ought to be members of this cluster, but belong to another, or to a
 // fork of this one.
 
-import { NO_NODE, type NodeId } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import { NO_NODE, type NodeId } from '../engine/raft/types.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import { knownMembers } from './address-book.ts';
 import type { Context } from './context.ts';
 import type { Alarm, WaitReason } from './notices.ts';

@@ -1,8 +1,8 @@
 // The formats that each peer reads and agrees to, according to its last handshake. They are recorded in every state of
 // the node, because the links of an instance are older than its membership, and a guest's handshake names no cluster.
 
-import type { NodeId } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import type { Link } from './io.ts';
 
 export type PeerRelease = Pick<Introduction, 'reads' | 'holdsUpgrade'>;

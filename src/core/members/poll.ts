@@ -1,7 +1,7 @@
 // Polls the peers for the current membership. A handshake may be stale, and a peer without a leader may hold a
 // configuration that is never committed, so only fresh answers from peers with a leader count.
 
-import type { Introduction } from '../wire/introduction.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import type { Context } from './context.ts';
 
 export class MembershipPoll {

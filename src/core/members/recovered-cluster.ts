@@ -5,8 +5,8 @@
 // An old cluster that has a leader keeps running, because the recovered one may be a copy made for a test. Then both
 // sides warn every minute, and the operator decides (docs/adr/0013).
 
-import { NO_NODE, type NodeId } from '../raft/types.ts';
-import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
+import { NO_NODE, type NodeId } from '../engine/raft/types.ts';
+import type { Introduction, Origin, PeerAddress } from '../engine/wire/introduction.ts';
 import type { MembershipVersion } from './address-book.ts';
 import type { Context } from './context.ts';
 import type { SplitBrainNotice, WaitReason } from './notices.ts';

@@ -1,7 +1,7 @@
 // The check before a member is removed, for the server and the library. A removal is in force as soon as it is appended.
 // If the voters that stay have no majority, it is never committed and can't be undone.
 
-import { majority } from '../raft/quorum.ts';
+import { majority } from '../engine/raft/quorum.ts';
 
 /** Whether removing `leaving` would leave too few connected voters for a quorum. */
 export function costsQuorum<Id>(

@@ -4,8 +4,8 @@
 // being added. A peer whose log has diverged from this one can't remove the node, which then stops as diverged: the data
 // of a removed node may be set aside, and here it may be the only copy of acknowledged writes.
 
-import { type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import { type LogIndex, NO_NODE, type NodeId } from '../engine/raft/types.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import type { Context } from './context.ts';
 import { compareHistories, evidenceOf } from './fork.ts';
 import { MembershipPoll } from './poll.ts';

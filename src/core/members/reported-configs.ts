@@ -2,8 +2,8 @@
 // newer: a partitioned leader may have appended it, never to be committed. A read barrier settles this: afterwards, the
 // local log has everything that was committed when the report arrived.
 
-import { type LogIndex, NO_NODE } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import { type LogIndex, NO_NODE } from '../engine/raft/types.ts';
+import type { Introduction } from '../engine/wire/introduction.ts';
 import type { Context } from './context.ts';
 
 export class ReportedConfigs {

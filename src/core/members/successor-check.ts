@@ -5,7 +5,7 @@
 // A restore by hand derives the cluster id, so a repeated one finds the successors of its earlier attempt. It replaces
 // them once it has a leader: a single directory that was restored long ago, and starts only now, must change nothing.
 
-import { NO_NODE } from '../raft/types.ts';
+import { NO_NODE } from '../engine/raft/types.ts';
 import { clustersToContest, contestsOf, countsAsStopped } from './contest.ts';
 import type { Context } from './context.ts';
 import { historyOf, rivalHistories } from './histories.ts';

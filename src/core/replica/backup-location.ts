@@ -2,6 +2,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
+import type { LogIndex } from '../engine/raft/types.ts';
 import type { MembershipVersion } from '../members/address-book.ts';
 import { withContests, withRunningMember } from '../members/contest.ts';
 import type { MembersSettings, RecordsResult, RecordWrite } from '../members/io.ts';
@@ -18,7 +19,6 @@ import {
   UNKNOWN_CLUSTER,
 } from '../members/start/choose-backup.ts';
 import { LOCATION_WAIT_MS } from '../members/start/plan.ts';
-import type { LogIndex } from '../raft/types.ts';
 
 export interface VerifiedBackup {
   /** Equal on two members only if they have the same backup. Letters, digits and `-`. */

@@ -2,8 +2,8 @@
 // for that before it stops the next node, or the newest entries could be left on one running node.
 
 import type { Clock, Timer } from '../base/clock.ts';
-import { NO_NODE, type NodeId } from '../raft/types.ts';
-import type { Driver } from './driver/driver.ts';
+import type { Driver } from '../engine/driver/driver.ts';
+import { NO_NODE, type NodeId } from '../engine/raft/types.ts';
 
 /** A read may be refused at once, while the state is lost or too many reads are pending. */
 const RETRY_MS = 250;

@@ -2,15 +2,15 @@
 
 import { pause } from '../base/clock.ts';
 import type { Host } from '../base/host.ts';
-import type { Disk } from '../storage/disk.ts';
-import { type Identity, StorageError } from '../storage/log-store.ts';
-import { type FileLogStore, type LogStoreOptions, openLogStore } from '../storage/open.ts';
-import { inspectDirectory } from '../storage/salvage/inspect.ts';
-import { openDamagedStore } from '../storage/set-aside.ts';
-import { measureSetAside } from '../storage/set-aside-room.ts';
+import type { Disk } from '../engine/storage/disk.ts';
+import { type Identity, StorageError } from '../engine/storage/log-store.ts';
+import { type FileLogStore, type LogStoreOptions, openLogStore } from '../engine/storage/open.ts';
+import { inspectDirectory } from '../engine/storage/salvage/inspect.ts';
+import { openDamagedStore } from '../engine/storage/set-aside.ts';
+import { measureSetAside } from '../engine/storage/set-aside-room.ts';
 import type { StorageKind, StorageRequest } from './kinds.ts';
 
-export { derivedCluster as givenCluster } from '../wire/derived-identity.ts';
+export { derivedCluster as givenCluster } from '../engine/wire/derived-identity.ts';
 
 const LOCK_RETRY_MS = 200;
 

@@ -1,9 +1,9 @@
 // Leadership transfer before shutdown, so that writes continue without an election timeout (dissertation §3.10).
 
 import type { KontikiError } from '../base/errors.ts';
-import type { NodeId } from '../raft/types.ts';
-import { NO_NODE } from '../raft/types.ts';
-import type { Driver } from './driver/driver.ts';
+import type { Driver } from '../engine/driver/driver.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import { NO_NODE } from '../engine/raft/types.ts';
 
 export interface HandOver {
   /** NO_NODE when this node did not lead, or no other voter is connected. */

@@ -2,13 +2,13 @@
 // system-transport.ts; the simulator has its own.
 
 import type { LogLevel } from '../base/log.ts';
-import type { NodeId } from '../raft/types.ts';
-import type { Identity, LogStore } from '../storage/log-store.ts';
-import type { Inspection } from '../storage/salvage/inspect.ts';
-import type { DamagedStore, SetAsideRoom } from '../storage/set-aside.ts';
-import type { GuardedTransport } from '../transport/transport.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import type { Identity, LogStore } from '../engine/storage/log-store.ts';
+import type { Inspection } from '../engine/storage/salvage/inspect.ts';
+import type { DamagedStore, SetAsideRoom } from '../engine/storage/set-aside.ts';
+import type { GuardedTransport } from '../engine/wire/transport.ts';
 
-export type { PeerAddress } from '../wire/introduction.ts';
+export type { PeerAddress } from '../engine/wire/introduction.ts';
 
 export interface StorageRequest {
   readonly trailingEntries: number;

@@ -1,8 +1,8 @@
 // Translates a replica's request for a transport into the options of its links.
 
 import type { Log, LogLevel } from '../base/log.ts';
+import type { LinkEvent } from '../engine/wire/transport.ts';
 import type { LinkOptions } from '../transport/tcp/transport.ts';
-import type { LinkEvent } from '../transport/transport.ts';
 import type { TransportRequest } from './kinds.ts';
 
 export function linkOptions(request: TransportRequest): Omit<LinkOptions, 'listen'> {

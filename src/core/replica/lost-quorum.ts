@@ -4,6 +4,12 @@
 
 import { type Random, randomId } from '../base/clock.ts';
 import { KontikiError } from '../base/errors.ts';
+import { startError } from '../engine/driver/errors.ts';
+import { isVoter, majority } from '../engine/raft/quorum.ts';
+import type { Entry, HardState, LogId, NodeId, PersistentState } from '../engine/raft/types.ts';
+import type { LogStore } from '../engine/storage/log-store.ts';
+import type { PeerAddress } from '../engine/wire/introduction.ts';
+import type { Answer, GuardedTransport } from '../engine/wire/transport.ts';
 import {
   AddressBook,
   encodeAddressBook,
@@ -13,13 +19,7 @@ import {
 import { boundedPredecessors } from '../members/lineage.ts';
 import { isNewer } from '../members/recovered-cluster.ts';
 import type { StoredBackup } from '../members/start/choose-backup.ts';
-import { isVoter, majority } from '../raft/quorum.ts';
-import type { Entry, HardState, LogId, NodeId, PersistentState } from '../raft/types.ts';
-import type { LogStore } from '../storage/log-store.ts';
-import type { Answer, GuardedTransport } from '../transport/transport.ts';
-import type { PeerAddress } from '../wire/introduction.ts';
 import { newerBackup, unrelatedBackups } from './backup-location.ts';
-import { startError } from './driver/errors.ts';
 import type { configsIn } from './members/stored-configs.ts';
 
 /** The possible data loss, shown to the operator before the recovery. */

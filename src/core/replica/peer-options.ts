@@ -2,8 +2,8 @@
 
 import type { TlsFiles, TlsLimits } from '../tls/settings.ts';
 
+export type { Answer } from '../engine/wire/transport.ts';
 export { isLoopback } from '../transport/address.ts';
-export type { Answer } from '../transport/transport.ts';
 
 /** Certificates of the members, in PEM. All files are read again when they change. */
 export interface MemberTls extends TlsFiles, TlsLimits {

@@ -3,10 +3,10 @@
 // directory has caught up once. A restart needs no extra file to find that out: the configuration entry that admits a
 // replica names its random id (`birth`), so it follows everything that was committed before the directory existed.
 
-import type { LogIndex, NodeId, Term } from '../raft/types.ts';
-import type { Driver } from './driver/driver.ts';
-import type { ReadSink } from './driver/driver-types.ts';
-import type { Machine } from './driver/machine.ts';
+import type { Driver } from '../engine/driver/driver.ts';
+import type { ReadSink } from '../engine/driver/driver-types.ts';
+import type { Machine } from '../engine/driver/machine.ts';
+import type { LogIndex, NodeId, Term } from '../engine/raft/types.ts';
 
 export interface ReadBarrierParts {
   readonly driver: Pick<Driver, 'id' | 'read' | 'whenApplied' | 'lacksState'>;

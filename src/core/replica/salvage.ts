@@ -3,15 +3,7 @@
 // recovers intact data in the same way, because only a rewrite can advance its revision.
 
 import { KontikiError } from '../base/errors.ts';
-import {
-  AddressBook,
-  addressesIn,
-  EMPTY_CONFIG,
-  type MembershipVersion,
-  memberIdsIn,
-  pendingVotersIn,
-} from '../members/address-book.ts';
-import { membersOf } from '../raft/quorum.ts';
+import { membersOf } from '../engine/raft/quorum.ts';
 import {
   type Entry,
   type LogId,
@@ -21,13 +13,29 @@ import {
   ORIGIN,
   type PersistentState,
   type SnapshotMeta,
-} from '../raft/types.ts';
-import type { Identity, Notes } from '../storage/log-store.ts';
-import { readNotes } from '../storage/notes.ts';
-import type { Inspection } from '../storage/salvage/inspect.ts';
-import { entriesAfter, type LogOutline, outlineOf } from '../storage/salvage/intact-entries.ts';
-import { beginSalvage, finishSalvage, nextKeptDirectory } from '../storage/salvage/rewrite.ts';
-import type { PeerAddress } from '../wire/introduction.ts';
+} from '../engine/raft/types.ts';
+import type { Identity, Notes } from '../engine/storage/log-store.ts';
+import { readNotes } from '../engine/storage/notes.ts';
+import type { Inspection } from '../engine/storage/salvage/inspect.ts';
+import {
+  entriesAfter,
+  type LogOutline,
+  outlineOf,
+} from '../engine/storage/salvage/intact-entries.ts';
+import {
+  beginSalvage,
+  finishSalvage,
+  nextKeptDirectory,
+} from '../engine/storage/salvage/rewrite.ts';
+import type { PeerAddress } from '../engine/wire/introduction.ts';
+import {
+  AddressBook,
+  addressesIn,
+  EMPTY_CONFIG,
+  type MembershipVersion,
+  memberIdsIn,
+  pendingVotersIn,
+} from '../members/address-book.ts';
 import type { RecoveryStore, Salvage } from './lost-quorum.ts';
 
 export type { Inspection };

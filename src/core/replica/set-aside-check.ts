@@ -3,8 +3,8 @@
 
 import type { Clock, Timer } from '../base/clock.ts';
 import type { LocalProblem } from '../base/member-status.ts';
-import type { LogStore } from '../storage/log-store.ts';
-import { UNVERIFIED, type UnverifiedFolders } from '../storage/set-aside.ts';
+import type { LogStore } from '../engine/storage/log-store.ts';
+import { UNVERIFIED, type UnverifiedFolders } from '../engine/storage/set-aside.ts';
 
 export const MAY_HOLD_WRITES =
   'If members were started from old copies of their volumes, or the cluster was restored or recovered, these files may hold acknowledged writes that it lacks.';

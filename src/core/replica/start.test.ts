@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { testDirectory } from '../../../test/support/directories.ts';
 import { removeDirectory } from '../../../test/support/process-ports.ts';
 import { systemClock } from '../base/system-clock.ts';
+import { ORIGIN } from '../engine/raft/types.ts';
 import { EMPTY_CONFIG } from '../members/address-book.ts';
-import { ORIGIN } from '../raft/types.ts';
 import { startMember } from './start.ts';
 import { fileStorage } from './system-storage.ts';
 

@@ -2,10 +2,10 @@
 // plan. Once the directory is open, the members' core continues with the same decision (members/start/plan.ts).
 
 import { KontikiError } from '../base/errors.ts';
+import { isRemoval, LostLogError, startError } from '../engine/driver/errors.ts';
+import type { Identity, LogStore } from '../engine/storage/log-store.ts';
+import { type SetAsideRoom, UNVERIFIED } from '../engine/storage/set-aside.ts';
 import { planStart, type StartFacts } from '../members/start/plan.ts';
-import type { Identity, LogStore } from '../storage/log-store.ts';
-import { type SetAsideRoom, UNVERIFIED } from '../storage/set-aside.ts';
-import { isRemoval, LostLogError, startError } from './driver/errors.ts';
 import { type RepairParts, replaceReplica } from './repair.ts';
 
 const KEEP_IF_FORKED = `A folder with the file ${UNVERIFIED}, or from 0.5 or earlier, may hold acknowledged writes that the cluster lacks: copy it away first.`;

@@ -1,6 +1,6 @@
 // `host:port` of a node, the one form in which addresses are configured, advertised and shown.
 
-import { TransportError } from './transport.ts';
+import { TransportError } from '../engine/wire/transport.ts';
 
 export interface HostPort {
   readonly host: string;

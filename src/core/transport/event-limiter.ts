@@ -1,8 +1,8 @@
 // Rate-limits the logging of link events. A peer that is down fails a dial every second, and a port scanner connects
 // much more often; one line in five seconds is enough. A dial that keeps failing for one reason is logged ever more rarely.
 
-import { NO_NODE, type NodeId } from '../raft/types.ts';
-import type { LinkEvent, LinkEventCode } from './transport.ts';
+import { NO_NODE, type NodeId } from '../engine/raft/types.ts';
+import type { LinkEvent, LinkEventCode } from '../engine/wire/transport.ts';
 
 interface Last {
   atMs: number;

@@ -3,15 +3,15 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
 import { everyKind } from '../../../test/core/conformance/transport-messages.ts';
-import { ByteWriter } from '../wire/bytes.ts';
-import { encodeMessages } from '../wire/message.ts';
+import { ByteWriter } from '../engine/wire/bytes.ts';
+import { encodeMessages } from '../engine/wire/message.ts';
+import type { LinkEvent } from '../engine/wire/transport.ts';
 import { formatAddress, parseAddress } from './address.ts';
 import { Backoff } from './backoff.ts';
 import { EventLimiter } from './event-limiter.ts';
 import { LinkEventQueue } from './link-event-queue.ts';
 import { messageBytes } from './message-size.ts';
 import { formatProblem, socketProblem } from './tcp/problems.ts';
-import type { LinkEvent } from './transport.ts';
 
 describe('addresses', () => {
   test.each([

@@ -1,8 +1,8 @@
 // Defers and coalesces link events. A dropped message is noticed inside send(), which must not call back into the
 // driver, and a thousand drops in one turn should be one event.
 
-import type { NodeId } from '../raft/types.ts';
-import type { TransportEvents } from './transport.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import type { TransportEvents } from '../engine/wire/transport.ts';
 
 type LinkChange = 'connected' | 'unreachable';
 

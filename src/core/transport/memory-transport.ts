@@ -1,16 +1,12 @@
 // One node's in-process transport: its handshakes, queues and link events.
 
-import type { Message } from '../raft/messages.ts';
-import type { NodeId } from '../raft/types.ts';
-import { ByteWriter, WireError } from '../wire/bytes.ts';
-import { FRAME_HEADER_BYTES } from '../wire/frame.ts';
-import type { HelloRefusal, LinkPurpose } from '../wire/handshake.ts';
-import type { PeerAddress } from '../wire/introduction.ts';
-import { decodeMessages, encodeMessages } from '../wire/message.ts';
-import { isClientAddress } from './address.ts';
-import { LinkEventQueue } from './link-event-queue.ts';
-import type { MemoryNetwork, MemoryTransportOptions } from './memory.ts';
-import { isSameClusterId, refusalMessage, sameIdAdvice } from './refusals.ts';
+import type { Message } from '../engine/raft/messages.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import { ByteWriter, WireError } from '../engine/wire/bytes.ts';
+import { FRAME_HEADER_BYTES } from '../engine/wire/frame.ts';
+import type { HelloRefusal, LinkPurpose } from '../engine/wire/handshake.ts';
+import type { PeerAddress } from '../engine/wire/introduction.ts';
+import { decodeMessages, encodeMessages } from '../engine/wire/message.ts';
 import {
   type Answer,
   type Doorkeeper,
@@ -21,7 +17,11 @@ import {
   type PeerState,
   TransportError,
   type TransportEvents,
-} from './transport.ts';
+} from '../engine/wire/transport.ts';
+import { isClientAddress } from './address.ts';
+import { LinkEventQueue } from './link-event-queue.ts';
+import type { MemoryNetwork, MemoryTransportOptions } from './memory.ts';
+import { isSameClusterId, refusalMessage, sameIdAdvice } from './refusals.ts';
 
 /** One node's sending direction to one peer. */
 class MemoryLink {

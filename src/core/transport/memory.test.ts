@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
 import { Member } from '../../../test/core/conformance/transport.ts';
 import { append, command, heartbeat } from '../../../test/core/conformance/transport-messages.ts';
+import type { LinkEvent } from '../engine/wire/transport.ts';
 import { MemoryNetwork, type MemoryNetworkOptions, memoryAddress } from './memory.ts';
-import type { LinkEvent } from './transport.ts';
 
 class Bench {
   readonly #runs: (() => void)[] = [];

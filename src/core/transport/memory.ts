@@ -5,10 +5,10 @@
 // Nothing is delivered from inside send(). Deliveries go through the caller's scheduler, so that a test or the
 // simulator controls time.
 
-import type { NodeId } from '../raft/types.ts';
-import type { LinkPurpose } from '../wire/handshake.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import type { LinkPurpose } from '../engine/wire/handshake.ts';
+import { type GuardedTransport, type LinkEvent, TransportError } from '../engine/wire/transport.ts';
 import { MemoryTransport } from './memory-transport.ts';
-import { type GuardedTransport, type LinkEvent, TransportError } from './transport.ts';
 
 export interface MemoryNetworkOptions {
   /** Runs the function later, never at once: a microtask, or the end of the clock's turn. */

@@ -1,7 +1,7 @@
 // Estimates the encoded size of a message without encoding it, to bound queues. The estimate errs on the high side.
 
-import type { Message } from '../raft/messages.ts';
-import { ENTRY_OVERHEAD_BYTES } from '../wire/entry.ts';
+import type { Message } from '../engine/raft/messages.ts';
+import { ENTRY_OVERHEAD_BYTES } from '../engine/wire/entry.ts';
 
 const MESSAGE_OVERHEAD_BYTES = 96;
 

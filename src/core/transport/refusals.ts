@@ -1,7 +1,7 @@
 // The messages that a node logs when a peer refuses its handshake.
 
-import type { NodeId } from '../raft/types.ts';
-import type { HelloRefusal } from '../wire/handshake.ts';
+import type { NodeId } from '../engine/raft/types.ts';
+import type { HelloRefusal } from '../engine/wire/handshake.ts';
 
 export function refusalMessage(refusal: HelloRefusal, peer: NodeId, self: NodeId): string {
   switch (refusal) {

@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { applyBatch } from '../../../test/support/apply-batch.ts';
-import type { ProposalSink, ReadSink } from '../../core/replica/driver/driver-types.ts';
+import type { ProposalSink, ReadSink } from '../../core/engine/driver/driver-types.ts';
 import { type RangeRequest, SortOrder, SortTarget } from '../api/kv.ts';
 import {
   decodeDeleteRangeResponse,

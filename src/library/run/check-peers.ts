@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { invalid } from '../../core/base/check-options.ts';
 import type { Log } from '../../core/base/log.ts';
-import type { Answer } from '../../core/transport/transport.ts';
+import type { Answer } from '../../core/engine/wire/transport.ts';
 import { type DiskMembers, idOfName } from '../entry/join/disk-members.ts';
 import { diskSetUp, storedIdentity } from '../entry/join/open-disk.ts';
 import type { AnyJoinOptions } from '../entry/join/options.ts';

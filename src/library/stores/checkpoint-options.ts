@@ -2,7 +2,7 @@
 // instances save and load by themselves, with a condition on each save.
 
 import { checkNames, checkNumber, invalid, wrongValue } from '../../core/base/check-options.ts';
-import type { LogIndex } from '../../core/raft/types.ts';
+import type { LogIndex } from '../../core/engine/raft/types.ts';
 import type { Backup, BackupSaveOptions, BackupStore } from '../node/backups/options.ts';
 import { builtInLoadOf } from './store-identity.ts';
 

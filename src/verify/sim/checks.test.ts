@@ -1,13 +1,18 @@
 // Each check can fail: what it forbids is told to the shadow, and the broken promise is named.
 
 import { describe, expect, test } from 'vitest';
-import { DEFAULTS, type RaftConfig } from '../../core/raft/config.ts';
-import type { Input } from '../../core/raft/io.ts';
-import type { Message } from '../../core/raft/messages.ts';
-import type { ProgressReport, RaftReport } from '../../core/raft/report.ts';
-import type { TraceEvent, TraceState } from '../../core/raft/trace.ts';
-import type { Configuration, Entry, NodeId, PersistentState } from '../../core/raft/types.ts';
-import { NO_DATA, ORIGIN } from '../../core/raft/types.ts';
+import { DEFAULTS, type RaftConfig } from '../../core/engine/raft/config.ts';
+import type { Input } from '../../core/engine/raft/io.ts';
+import type { Message } from '../../core/engine/raft/messages.ts';
+import type { ProgressReport, RaftReport } from '../../core/engine/raft/report.ts';
+import type { TraceEvent, TraceState } from '../../core/engine/raft/trace.ts';
+import type {
+  Configuration,
+  Entry,
+  NodeId,
+  PersistentState,
+} from '../../core/engine/raft/types.ts';
+import { NO_DATA, ORIGIN } from '../../core/engine/raft/types.ts';
 import { checkElections, idleTime, isCalm, messagesMax } from './calm.ts';
 import { drawPlan } from './faults/swarm.ts';
 import { Judge } from './oracles/judge.ts';

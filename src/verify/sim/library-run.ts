@@ -1,7 +1,7 @@
 // One simulation without servers, from seed to result. `kontiki/testing` bundles this file, so it imports nothing of etcd.
 
-import type { Input } from '../../core/raft/io.ts';
-import type { TraceEvent } from '../../core/raft/trace.ts';
+import type { Input } from '../../core/engine/raft/io.ts';
+import type { TraceEvent } from '../../core/engine/raft/trace.ts';
 import { type CalmParts, checkElections, idleTime, isCalm } from './calm.ts';
 import { CarelessRun, isCareless } from './careless/careless-run.ts';
 import { ShopRun } from './careless/shop-run.ts';

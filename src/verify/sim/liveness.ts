@@ -1,8 +1,8 @@
 // The liveness phase of a run. A random quorum is healed while all other nodes stay broken. Within bounded time that
 // quorum must elect a leader, commit client requests and converge to equal states.
 
-import type { LogIndex, NodeId } from '../../core/raft/types.ts';
-import type { DriverReport, ProposalSink } from '../../core/replica/driver/driver-types.ts';
+import type { DriverReport, ProposalSink } from '../../core/engine/driver/driver-types.ts';
+import type { LogIndex, NodeId } from '../../core/engine/raft/types.ts';
 import type { Cluster } from './cluster/cluster.ts';
 import type { Member } from './cluster/member.ts';
 import type { SimNetwork } from './environment/sim-network.ts';

@@ -1,10 +1,10 @@
 // The property `loss` by itself: what it sees, and what it lets pass.
 
 import { describe, expect, test } from 'vitest';
-import type { Halt } from '../../core/raft/io.ts';
-import type { AppendRequest } from '../../core/raft/messages.ts';
-import type { TraceState } from '../../core/raft/trace.ts';
-import { NO_NODE } from '../../core/raft/types.ts';
+import type { Halt } from '../../core/engine/raft/io.ts';
+import type { AppendRequest } from '../../core/engine/raft/messages.ts';
+import type { TraceState } from '../../core/engine/raft/trace.ts';
+import { NO_NODE } from '../../core/engine/raft/types.ts';
 import { Judge } from './oracles/judge.ts';
 import { Shadow } from './oracles/shadow.ts';
 import { World } from './time/world.ts';

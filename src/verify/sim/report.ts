@@ -1,8 +1,8 @@
 // Formats a failed run as text: how to replay it, the violated property, the injected faults, and the last steps of all
 // nodes side by side.
 
-import type { TraceEvent } from '../../core/raft/trace.ts';
-import type { NodeId } from '../../core/raft/types.ts';
+import type { TraceEvent } from '../../core/engine/raft/trace.ts';
+import type { NodeId } from '../../core/engine/raft/types.ts';
 import { PROPERTIES } from './oracles/properties.ts';
 import type { FaultRecord, SimResult } from './types.ts';
 

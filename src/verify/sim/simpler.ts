@@ -1,7 +1,7 @@
 // The simplifications that the shrinker tries on a plan: smaller clusters, fewer clients, reliable links and disks.
 // Those that save the most time come first.
 
-import { DEFAULTS } from '../../core/raft/config.ts';
+import { DEFAULTS } from '../../core/engine/raft/config.ts';
 import { AMBIENT, SESSIONS_MAX } from './faults/swarm.ts';
 import { FAULT_CLASSES, type FaultClass, type Plan } from './types.ts';
 

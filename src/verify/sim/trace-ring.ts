@@ -1,6 +1,6 @@
 // A ring buffer of the last steps of all cores, for failure reports.
 
-import type { TraceEvent } from '../../core/raft/trace.ts';
+import type { TraceEvent } from '../../core/engine/raft/trace.ts';
 
 export interface TimedEvent {
   readonly timeMs: number;

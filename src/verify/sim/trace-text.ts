@@ -1,6 +1,6 @@
 // Encodes a run as a trace file for the playground: one JSON line per step, and a last one for the violation.
 
-import type { TraceEvent } from '../../core/raft/trace.ts';
+import type { TraceEvent } from '../../core/engine/raft/trace.ts';
 import type { Violation } from './types.ts';
 
 export function stepLine(

@@ -1,8 +1,8 @@
 // The inputs and results of a simulation. They are plain data, so a plan can be printed, edited and replayed, and a
 // result can be sent between threads.
 
-import type { TraceEvent } from '../../core/raft/trace.ts';
-import type { NodeId } from '../../core/raft/types.ts';
+import type { TraceEvent } from '../../core/engine/raft/trace.ts';
+import type { NodeId } from '../../core/engine/raft/types.ts';
 import type { Explanation } from '../check/explain.ts';
 import type { Theme } from './faults/themes.ts';
 

@@ -1,7 +1,7 @@
 // A whole cluster with the state machine under test, in virtual time: minutes pass in a moment, and the same
 // seed gives the same run.
 
-import type { NodeId } from '../../core/raft/types.ts';
+import type { NodeId } from '../../core/engine/raft/types.ts';
 import type { NodeReport } from '../../core/replica/replica.ts';
 import {
   DevCluster,

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { checkNames, checkNumber, invalid } from '../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../core/base/errors.ts';
 import { type Codec, jsonCodec } from '../../core/base/json-codec.ts';
-import type { Entry } from '../../core/raft/types.ts';
+import type { Entry } from '../../core/engine/raft/types.ts';
 import { encodeCommand } from '../../library/node/calls/typed-driver.ts';
 import { commandData, stampedData } from '../../library/node/formats/envelope.ts';
 import { RefusedError, readReply, show } from '../../library/node/formats/reply.ts';

@@ -1,7 +1,7 @@
 // Instances roll from the last release to today's build while all of them write.
 
 import { beforeAll, describe, expect, test } from 'vitest';
-import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { pause } from '../../support/process-wait.ts';
 import { IS_PROOF, sampledInCi } from '../../support/proof.ts';

@@ -26,7 +26,9 @@ describe.skipIf(!hasHistory())('the lock of a data directory', () => {
       modules.set(commit, await buildReleased(commit, entry));
     }
     const outfile = join(import.meta.dirname, '../../../.cache/node-disk.mjs');
-    const entryPoints = [join(import.meta.dirname, '../../../src/core/storage/system/disk.ts')];
+    const entryPoints = [
+      join(import.meta.dirname, '../../../src/core/engine/storage/system/disk.ts'),
+    ];
     await build({ entryPoints, outfile, bundle: true, format: 'esm', packages: 'external' });
     modules.set('today', outfile);
   });

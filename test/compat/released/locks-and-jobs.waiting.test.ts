@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { testDirectory } from '../../support/directories.ts';
 import { freePorts } from '../../support/process-ports.ts';

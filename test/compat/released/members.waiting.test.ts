@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { Counter } from '../../support/node-cluster.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';

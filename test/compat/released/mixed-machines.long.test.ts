@@ -1,7 +1,7 @@
 // The rules of cluster format 14, in a cluster of the last release and this one.
 
 import { describe, expect, test } from 'vitest';
-import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import { runMigrations } from '../../../src/library/app/index.ts';
 import type { SqliteDatabase } from '../../../src/library/sqlite/index.ts';
 import { until } from '../../support/process-wait.ts';

@@ -1,7 +1,7 @@
 // A platform rolls today's build out over a cluster in a format that it no longer writes.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { FORMATS_MIN } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN } from '../../../src/core/engine/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { pause } from '../../support/process-wait.ts';
 import { LAST_RELEASE, type Released } from '../../support/released.ts';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, test } from 'vitest';
-import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import { Launchers, type Member, type Start, withDir } from '../../library/run/launchers.ts';
 import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 

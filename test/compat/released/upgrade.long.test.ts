@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import type { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { removeDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';

@@ -1,13 +1,20 @@
 // The bytes that announce and record cluster formats 5 to 13. Their commands are in json-shapes.txt.
 
 import { expect, test } from 'vitest';
-import type { Entry } from '../../../src/core/raft/types.ts';
-import { resultOf } from '../../../src/core/replica/driver/apply/apply-batch.ts';
-import { IDENTITY_FILE, readIdentity, writeIdentity } from '../../../src/core/storage/identity.ts';
-import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
-import { ByteReader, ByteWriter } from '../../../src/core/wire/bytes.ts';
-import { decodeEntries } from '../../../src/core/wire/entry.ts';
-import { decodeIntroduction, encodeIntroduction } from '../../../src/core/wire/introduction.ts';
+import { resultOf } from '../../../src/core/engine/driver/apply/apply-batch.ts';
+import type { Entry } from '../../../src/core/engine/raft/types.ts';
+import {
+  IDENTITY_FILE,
+  readIdentity,
+  writeIdentity,
+} from '../../../src/core/engine/storage/identity.ts';
+import { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
+import { ByteReader, ByteWriter } from '../../../src/core/engine/wire/bytes.ts';
+import { decodeEntries } from '../../../src/core/engine/wire/entry.ts';
+import {
+  decodeIntroduction,
+  encodeIntroduction,
+} from '../../../src/core/engine/wire/introduction.ts';
 import { timesIn } from '../../../src/library/node/backups/log/logged-transactions.ts';
 import {
   contentOf,

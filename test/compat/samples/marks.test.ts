@@ -1,13 +1,13 @@
 // What formats 4 store for comparing histories and answers, byte for byte.
 
 import { expect, test } from 'vitest';
-import { markOf } from '../../../src/core/raft/extensions/marks.ts';
-import { ByteReader, ByteWriter } from '../../../src/core/wire/bytes.ts';
+import { markOf } from '../../../src/core/engine/raft/extensions/marks.ts';
+import { ByteReader, ByteWriter } from '../../../src/core/engine/wire/bytes.ts';
 import {
   decodeEntries,
   decodeSnapshotMeta,
   encodeSnapshotMeta,
-} from '../../../src/core/wire/entry.ts';
+} from '../../../src/core/engine/wire/entry.ts';
 import { decodeChecksumFile } from '../../../src/library/node/consistency/results/result-checksums.ts';
 import { voters } from '../../support/core-cluster.ts';
 

@@ -1,14 +1,14 @@
 // Random messages of every kind, for round trips and for mutation.
 
 import * as fc from 'fast-check';
-import type { Message, RefusalReason } from '../../../src/core/raft/messages.ts';
+import type { Message, RefusalReason } from '../../../src/core/engine/raft/messages.ts';
 import type {
   ConfigChange,
   Configuration,
   Entry,
   Proposal,
   SnapshotMeta,
-} from '../../../src/core/raft/types.ts';
+} from '../../../src/core/engine/raft/types.ts';
 
 const number = fc.oneof(fc.nat(300), fc.maxSafeNat());
 const minusOneOrMore = fc.oneof(fc.constant(-1), fc.nat(300), fc.nat(2 ** 48));

@@ -2,10 +2,10 @@
 // promised, so that a test can judge the state after a crash at any moment.
 
 import { expect } from 'vitest';
-import type { SnapshotMeta } from '../../../src/core/raft/types.ts';
-import type { LogBatch } from '../../../src/core/storage/log-store.ts';
-import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
-import { type FileLogStore, openLogStore } from '../../../src/core/storage/open.ts';
+import type { SnapshotMeta } from '../../../src/core/engine/raft/types.ts';
+import type { LogBatch } from '../../../src/core/engine/storage/log-store.ts';
+import { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
+import { type FileLogStore, openLogStore } from '../../../src/core/engine/storage/open.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import {
   append,

@@ -1,8 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
-import { NodeDisk } from '../../../src/core/storage/system/disk.ts';
+import { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
+import { NodeDisk } from '../../../src/core/engine/storage/system/disk.ts';
 import { SimulatedMachine } from '../../support/simulated-machine.ts';
 import { diskConformance } from './disk.ts';
 

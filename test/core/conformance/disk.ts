@@ -1,8 +1,8 @@
 // What every Disk must do; run on the real one, the one in memory and the simulated one.
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Disk, DiskFile } from '../../../src/core/storage/disk.ts';
-import { StorageError } from '../../../src/core/storage/log-store.ts';
+import type { Disk, DiskFile } from '../../../src/core/engine/storage/disk.ts';
+import { StorageError } from '../../../src/core/engine/storage/log-store.ts';
 
 interface Subject {
   readonly disk: Disk;

@@ -1,6 +1,6 @@
 // A process that takes the lock of a data directory and keeps it until it is killed.
 
-import { NodeDisk } from '../../../src/core/storage/system/disk.ts';
+import { NodeDisk } from '../../../src/core/engine/storage/system/disk.ts';
 
 async function hold(root: string): Promise<void> {
   const lock = await new NodeDisk(root).lock('lock');

@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
-import { openLogStore } from '../../../src/core/storage/open.ts';
-import { NodeDisk } from '../../../src/core/storage/system/disk.ts';
+import { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
+import { openLogStore } from '../../../src/core/engine/storage/open.ts';
+import { NodeDisk } from '../../../src/core/engine/storage/system/disk.ts';
 import { SimulatedMachine } from '../../support/simulated-machine.ts';
 import { logStoreConformance } from './log-store.ts';
 import { IDENTITY } from './storage-fixtures.ts';

@@ -1,9 +1,9 @@
 // What every LogStore must do; run over the real disk and over the one in memory.
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { SnapshotMeta } from '../../../src/core/raft/types.ts';
-import type { LogStore, SnapshotReader } from '../../../src/core/storage/log-store.ts';
-import { crc32c } from '../../../src/core/wire/crc32c.ts';
+import type { SnapshotMeta } from '../../../src/core/engine/raft/types.ts';
+import type { LogStore, SnapshotReader } from '../../../src/core/engine/storage/log-store.ts';
+import { crc32c } from '../../../src/core/engine/wire/crc32c.ts';
 import {
   append,
   batch,

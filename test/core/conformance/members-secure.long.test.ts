@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import type { Introduction } from '../../../src/core/wire/introduction.ts';
+import type { Introduction } from '../../../src/core/engine/wire/introduction.ts';
 import {
   createNode,
   type KontikiNode,

@@ -4,6 +4,10 @@ import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { decodeHello, encodeHello } from '../../../src/core/engine/wire/handshake.ts';
+import type { Introduction } from '../../../src/core/engine/wire/introduction.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
+import type { Answer } from '../../../src/core/engine/wire/transport.ts';
 import { tcpTransport } from '../../../src/core/replica/system-transport.ts';
 import { parseAddress } from '../../../src/core/transport/address.ts';
 import type { Connections } from '../../../src/core/transport/tcp/connections.ts';
@@ -17,10 +21,6 @@ import {
   privateSockets,
 } from '../../../src/core/transport/tcp/system-private-sockets.ts';
 import type { Owner } from '../../../src/core/transport/tcp/system-socket-owner.ts';
-import type { Answer } from '../../../src/core/transport/transport.ts';
-import { decodeHello, encodeHello } from '../../../src/core/wire/handshake.ts';
-import type { Introduction } from '../../../src/core/wire/introduction.ts';
-import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { Relay } from '../../support/process-relay.ts';
 

@@ -1,9 +1,9 @@
 // The TCP transport on the simulator's sockets: the conformance suite, and the faults that only the simulator injects.
 
 import { expect, test } from 'vitest';
+import type { Answer } from '../../../src/core/engine/wire/transport.ts';
 import type { Connections } from '../../../src/core/transport/tcp/connections.ts';
 import { SocketTransport } from '../../../src/core/transport/tcp/transport.ts';
-import type { Answer } from '../../../src/core/transport/transport.ts';
 import { PeerNetwork } from '../../../src/verify/sim/host/network/network.ts';
 import type { SimSocket } from '../../../src/verify/sim/host/network/socket.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';

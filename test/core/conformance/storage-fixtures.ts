@@ -7,9 +7,9 @@ import type {
   HardState,
   PersistentState,
   SnapshotMeta,
-} from '../../../src/core/raft/types.ts';
-import type { LogBatch, LogStore } from '../../../src/core/storage/log-store.ts';
-import { crc32c } from '../../../src/core/wire/crc32c.ts';
+} from '../../../src/core/engine/raft/types.ts';
+import type { LogBatch, LogStore } from '../../../src/core/engine/storage/log-store.ts';
+import { crc32c } from '../../../src/core/engine/wire/crc32c.ts';
 
 export const IDENTITY = { clusterId: 4711, nodeId: 2 };
 export const CONFIG: Configuration = {

@@ -1,7 +1,12 @@
 // Messages for the transport tests: one of every kind, and the few that the tests count with.
 
-import type { Message } from '../../../src/core/raft/messages.ts';
-import type { Configuration, Entry, NodeId, SnapshotMeta } from '../../../src/core/raft/types.ts';
+import type { Message } from '../../../src/core/engine/raft/messages.ts';
+import type {
+  Configuration,
+  Entry,
+  NodeId,
+  SnapshotMeta,
+} from '../../../src/core/engine/raft/types.ts';
 
 const config: Configuration = {
   voters: [1, 2, 3],

@@ -2,10 +2,10 @@
 // that speak as much or as little of the protocol as a test wants.
 
 import net from 'node:net';
-import type { LinkClock } from '../../../src/core/transport/transport.ts';
-import type { Hello } from '../../../src/core/wire/handshake.ts';
-import { encodeHello, HELLO_BYTES } from '../../../src/core/wire/handshake.ts';
-import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import type { Hello } from '../../../src/core/engine/wire/handshake.ts';
+import { encodeHello, HELLO_BYTES } from '../../../src/core/engine/wire/handshake.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
+import type { LinkClock } from '../../../src/core/engine/wire/transport.ts';
 
 export class ManualClock implements LinkClock {
   #now = 0;

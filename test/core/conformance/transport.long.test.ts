@@ -1,7 +1,7 @@
 // The two transports, each with a harness that holds its wires.
 
 import type net from 'node:net';
-import type { NodeId } from '../../../src/core/raft/types.ts';
+import type { NodeId } from '../../../src/core/engine/raft/types.ts';
 import { MemoryNetwork, memoryAddress } from '../../../src/core/transport/memory.ts';
 import { plainSockets, type SocketLayer } from '../../../src/core/transport/tcp/sockets.ts';
 import { TcpTransport } from '../../../src/core/transport/tcp/system-transport.ts';

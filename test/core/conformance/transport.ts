@@ -4,15 +4,15 @@
 
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, test } from 'vitest';
-import type { Message } from '../../../src/core/raft/messages.ts';
-import type { NodeId } from '../../../src/core/raft/types.ts';
+import type { Message } from '../../../src/core/engine/raft/messages.ts';
+import type { NodeId } from '../../../src/core/engine/raft/types.ts';
 import type {
   LinkEvent,
   LinkEventCode,
   PeerLink,
   Transport,
   TransportEvents,
-} from '../../../src/core/transport/transport.ts';
+} from '../../../src/core/engine/wire/transport.ts';
 import { append, command, everyKind, heartbeat, snapshotChunk } from './transport-messages.ts';
 
 export interface CreateOptions {

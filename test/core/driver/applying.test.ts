@@ -2,16 +2,16 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'vitest';
-import { markData, markOf } from '../../../src/core/raft/extensions/marks.ts';
-import { type Entry, ORIGIN, type SnapshotMeta } from '../../../src/core/raft/types.ts';
-import { Applier } from '../../../src/core/replica/driver/apply/applier.ts';
-import { CONFIG_DATA } from '../../../src/core/replica/driver/apply/apply-batch.ts';
-import { ApplyQueue, type Restore } from '../../../src/core/replica/driver/apply/apply-queue.ts';
-import { BatchSize } from '../../../src/core/replica/driver/apply/batch-size.ts';
-import { replayEntries } from '../../../src/core/replica/driver/apply/rebuild.ts';
-import { stateMarkOf } from '../../../src/core/replica/driver/apply/state-mark.ts';
-import { LIMITS, type ReplyCodec } from '../../../src/core/replica/driver/driver-types.ts';
-import { createBatch, ProposalTracker } from '../../../src/core/replica/driver/proposals.ts';
+import { Applier } from '../../../src/core/engine/driver/apply/applier.ts';
+import { CONFIG_DATA } from '../../../src/core/engine/driver/apply/apply-batch.ts';
+import { ApplyQueue, type Restore } from '../../../src/core/engine/driver/apply/apply-queue.ts';
+import { BatchSize } from '../../../src/core/engine/driver/apply/batch-size.ts';
+import { replayEntries } from '../../../src/core/engine/driver/apply/rebuild.ts';
+import { stateMarkOf } from '../../../src/core/engine/driver/apply/state-mark.ts';
+import { LIMITS, type ReplyCodec } from '../../../src/core/engine/driver/driver-types.ts';
+import { createBatch, ProposalTracker } from '../../../src/core/engine/driver/proposals.ts';
+import { markData, markOf } from '../../../src/core/engine/raft/extensions/marks.ts';
+import { type Entry, ORIGIN, type SnapshotMeta } from '../../../src/core/engine/raft/types.ts';
 import { jsonCodec } from '../../../src/library/node/interfaces/state-machine.ts';
 import { Dice } from '../../support/dice.ts';
 import { encode, Outcome } from '../../support/driver-cluster.ts';

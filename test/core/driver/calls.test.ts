@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'vitest';
-import type { Input } from '../../../src/core/raft/io.ts';
-import { NO_NODE } from '../../../src/core/raft/types.ts';
-import { refusalError } from '../../../src/core/replica/driver/errors.ts';
-import { Intake } from '../../../src/core/replica/driver/intake.ts';
-import { createBatch, ProposalTracker } from '../../../src/core/replica/driver/proposals.ts';
-import { ReadRounds } from '../../../src/core/replica/driver/reads.ts';
+import { refusalError } from '../../../src/core/engine/driver/errors.ts';
+import { Intake } from '../../../src/core/engine/driver/intake.ts';
+import { createBatch, ProposalTracker } from '../../../src/core/engine/driver/proposals.ts';
+import { ReadRounds } from '../../../src/core/engine/driver/reads.ts';
+import type { Input } from '../../../src/core/engine/raft/io.ts';
+import { NO_NODE } from '../../../src/core/engine/raft/types.ts';
 import { Dice } from '../../support/dice.ts';
 import { Outcome, ReadOutcome } from '../../support/driver-cluster.ts';
 import { ScriptedCore } from '../../support/scripted-core.ts';

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
 import { KontikiError } from '../../../src/core/base/errors.ts';
-import type { DriverOptions } from '../../../src/core/replica/driver/driver-types.ts';
-import { HalfAppliedError } from '../../../src/core/replica/driver/errors.ts';
-import { diskFull, StorageError } from '../../../src/core/storage/log-store.ts';
+import type { DriverOptions } from '../../../src/core/engine/driver/driver-types.ts';
+import { HalfAppliedError } from '../../../src/core/engine/driver/errors.ts';
+import { diskFull, StorageError } from '../../../src/core/engine/storage/log-store.ts';
 import { encode } from '../../support/driver-cluster.ts';
 import { JournalDisk, JournalMachine } from '../../support/journal-machine.ts';
 import { command } from '../../support/scripted-core.ts';

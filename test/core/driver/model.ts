@@ -1,8 +1,8 @@
 // The model of a replica: what each committed entry does, computed in one pass without snapshots, batches or restarts.
 
 import assert from 'node:assert/strict';
-import type { Entry, LogIndex } from '../../../src/core/raft/types.ts';
-import { SESSION_WINDOW } from '../../../src/core/replica/driver/apply/sessions.ts';
+import { SESSION_WINDOW } from '../../../src/core/engine/driver/apply/sessions.ts';
+import type { Entry, LogIndex } from '../../../src/core/engine/raft/types.ts';
 
 export const SESSIONS_MAX = 3;
 

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'vitest';
-import type { AbsentPeers } from '../../../src/core/replica/driver/driver-types.ts';
-import { leaderUnreachableError } from '../../../src/core/replica/driver/leader-link.ts';
-import { PeerPresence } from '../../../src/core/replica/driver/peer-presence.ts';
-import type { PeerLink, Presence } from '../../../src/core/transport/transport.ts';
+import type { AbsentPeers } from '../../../src/core/engine/driver/driver-types.ts';
+import { leaderUnreachableError } from '../../../src/core/engine/driver/leader-link.ts';
+import { PeerPresence } from '../../../src/core/engine/driver/peer-presence.ts';
+import type { PeerLink, Presence } from '../../../src/core/engine/wire/transport.ts';
 import { forEachCombination } from '../../support/combinations.ts';
 import { Dice } from '../../support/dice.ts';
 import { encode, Outcome, ReadOutcome } from '../../support/driver-cluster.ts';

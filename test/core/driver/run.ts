@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import type { KontikiError } from '../../../src/core/base/errors.ts';
-import type { LogIndex } from '../../../src/core/raft/types.ts';
 import type {
   DriverEvents,
   ProposalSink,
   ReadSink,
-} from '../../../src/core/replica/driver/driver-types.ts';
+} from '../../../src/core/engine/driver/driver-types.ts';
+import type { LogIndex } from '../../../src/core/engine/raft/types.ts';
 import { Dice } from '../../support/dice.ts';
 import { DriverCluster, encode, isRunning, type Member } from '../../support/driver-cluster.ts';
 import { stormClock } from '../../support/storm-seeds.ts';

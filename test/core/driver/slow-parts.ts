@@ -1,16 +1,21 @@
 // A store and a state machine whose work takes a random time, and ends with their process. They check the driver's calls.
 
 import assert from 'node:assert/strict';
-import { type Entry, type LogId, ORIGIN, type SnapshotMeta } from '../../../src/core/raft/types.ts';
-import { HalfAppliedError } from '../../../src/core/replica/driver/errors.ts';
-import type { AwaitedResults } from '../../../src/core/replica/driver/machine.ts';
-import type { Done } from '../../../src/core/storage/disk.ts';
+import { HalfAppliedError } from '../../../src/core/engine/driver/errors.ts';
+import type { AwaitedResults } from '../../../src/core/engine/driver/machine.ts';
+import {
+  type Entry,
+  type LogId,
+  ORIGIN,
+  type SnapshotMeta,
+} from '../../../src/core/engine/raft/types.ts';
+import type { Done } from '../../../src/core/engine/storage/disk.ts';
 import {
   diskFull,
   type LogBatch,
   type SnapshotReader,
   type SnapshotWriter,
-} from '../../../src/core/storage/log-store.ts';
+} from '../../../src/core/engine/storage/log-store.ts';
 import type { Dice } from '../../support/dice.ts';
 import type { Member } from '../../support/driver-cluster.ts';
 import { FakeStore } from '../../support/fake-store.ts';

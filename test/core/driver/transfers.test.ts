@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'vitest';
 import { KontikiError } from '../../../src/core/base/errors.ts';
-import type { SnapshotMeta } from '../../../src/core/raft/types.ts';
-import { BatchSize } from '../../../src/core/replica/driver/apply/batch-size.ts';
-import { LIMITS } from '../../../src/core/replica/driver/driver-types.ts';
-import { diskFull } from '../../../src/core/storage/log-store.ts';
+import { BatchSize } from '../../../src/core/engine/driver/apply/batch-size.ts';
+import { LIMITS } from '../../../src/core/engine/driver/driver-types.ts';
+import type { SnapshotMeta } from '../../../src/core/engine/raft/types.ts';
+import { diskFull } from '../../../src/core/engine/storage/log-store.ts';
 import { forEachCombination } from '../../support/combinations.ts';
 import { Dice } from '../../support/dice.ts';
 import { JournalMachine } from '../../support/journal-machine.ts';

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'vitest';
 import { KontikiError } from '../../../src/core/base/errors.ts';
-import type { Ready } from '../../../src/core/raft/io.ts';
-import { HalfAppliedError } from '../../../src/core/replica/driver/errors.ts';
-import { Persister } from '../../../src/core/replica/driver/persister.ts';
-import type { Done } from '../../../src/core/storage/disk.ts';
+import { HalfAppliedError } from '../../../src/core/engine/driver/errors.ts';
+import { Persister } from '../../../src/core/engine/driver/persister.ts';
+import type { Ready } from '../../../src/core/engine/raft/io.ts';
+import type { Done } from '../../../src/core/engine/storage/disk.ts';
 import { forEachCombination } from '../../support/combinations.ts';
 import { Dice } from '../../support/dice.ts';
 import { encode, Outcome, ReadOutcome } from '../../support/driver-cluster.ts';

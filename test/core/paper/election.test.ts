@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
-import type { Message, VoteReply } from '../../../src/core/raft/messages.ts';
+import type { Message, VoteReply } from '../../../src/core/engine/raft/messages.ts';
 import { CoreCluster, logOf, voters } from '../../support/core-cluster.ts';
 
 /** The paper's own protocol: no pre-vote, no check of the quorum. */

@@ -3,8 +3,8 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
-import type { AppendRequest, Message } from '../../../src/core/raft/messages.ts';
-import type { HardState, LogIndex } from '../../../src/core/raft/types.ts';
+import type { AppendRequest, Message } from '../../../src/core/engine/raft/messages.ts';
+import type { HardState, LogIndex } from '../../../src/core/engine/raft/types.ts';
 import { CoreCluster, entry, voters } from '../../support/core-cluster.ts';
 
 const OPTIONS = { checkQuorum: false, preVote: false };

@@ -27,7 +27,10 @@ function textOf(dir: string, ends: (name: string) => boolean): string {
     .join('\n');
 }
 
-const code = textOf('src/core/raft', name => name.endsWith('.ts') && !name.endsWith('.test.ts'));
+const code = textOf(
+  'src/core/engine/raft',
+  name => name.endsWith('.ts') && !name.endsWith('.test.ts'),
+);
 const tests = textOf('test/core/paper', name => name.endsWith('.test.ts'));
 const map = readFileSync('docs/internals/figure-2.md', 'utf8');
 
@@ -46,7 +49,7 @@ describe('The map from the paper to the code', () => {
     const [, , , where = ''] = row.split('|').map(cell => cell.trim());
     const name = /`(#?\w+)`/.exec(where)?.[1];
     assert.ok(name, `the row of ${id} names no function`);
-    assert.ok(code.includes(`${name}(`), `${name} of ${id} is not in src/core/raft`);
+    assert.ok(code.includes(`${name}(`), `${name} of ${id} is not in src/core/engine/raft`);
   });
 
   test('each name is in the file that the map links to', () => {

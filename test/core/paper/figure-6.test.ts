@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
-import type { Entry } from '../../../src/core/raft/types.ts';
+import type { Entry } from '../../../src/core/engine/raft/types.ts';
 import { CoreCluster, entry, voters } from '../../support/core-cluster.ts';
 
 const LEADER = 1;

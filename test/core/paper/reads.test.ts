@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
-import { DEFAULTS } from '../../../src/core/raft/config.ts';
+import { DEFAULTS } from '../../../src/core/engine/raft/config.ts';
 import { CoreCluster } from '../../support/core-cluster.ts';
 
 describe('ReadIndex', () => {

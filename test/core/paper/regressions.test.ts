@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
-import type { Message } from '../../../src/core/raft/messages.ts';
-import type { Entry, LogId } from '../../../src/core/raft/types.ts';
+import type { Message } from '../../../src/core/engine/raft/messages.ts';
+import type { Entry, LogId } from '../../../src/core/engine/raft/types.ts';
 import { bytes, CoreCluster, entry, voters } from '../../support/core-cluster.ts';
 
 function append(

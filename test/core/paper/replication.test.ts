@@ -2,8 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
-import type { AppendRejected, AppendRequest, Message } from '../../../src/core/raft/messages.ts';
-import type { Entry } from '../../../src/core/raft/types.ts';
+import type {
+  AppendRejected,
+  AppendRequest,
+  Message,
+} from '../../../src/core/engine/raft/messages.ts';
+import type { Entry } from '../../../src/core/engine/raft/types.ts';
 import { CoreCluster, entry, logOf, voters } from '../../support/core-cluster.ts';
 
 const plain = { preVote: false, checkQuorum: false };

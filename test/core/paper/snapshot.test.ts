@@ -2,9 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
-import type { RaftConfig } from '../../../src/core/raft/config.ts';
-import type { Message, SnapshotReply, SnapshotRequest } from '../../../src/core/raft/messages.ts';
-import type { SnapshotMeta } from '../../../src/core/raft/types.ts';
+import type { RaftConfig } from '../../../src/core/engine/raft/config.ts';
+import type {
+  Message,
+  SnapshotReply,
+  SnapshotRequest,
+} from '../../../src/core/engine/raft/messages.ts';
+import type { SnapshotMeta } from '../../../src/core/engine/raft/types.ts';
 import { bytes, CoreCluster, entry, logOf, voters } from '../../support/core-cluster.ts';
 
 const plain = { preVote: false, checkQuorum: false };

@@ -2,9 +2,9 @@
 // (tikv/raft-rs#571). The leader must credit it only with what it has now.
 
 import { expect, test } from 'vitest';
-import type { Message } from '../../../src/core/raft/messages.ts';
-import { INSTALLED } from '../../../src/core/raft/snapshot.ts';
-import type { SnapshotMeta } from '../../../src/core/raft/types.ts';
+import type { Message } from '../../../src/core/engine/raft/messages.ts';
+import { INSTALLED } from '../../../src/core/engine/raft/snapshot.ts';
+import type { SnapshotMeta } from '../../../src/core/engine/raft/types.ts';
 import { bytes, CoreCluster, voters } from '../../support/core-cluster.ts';
 import { Dice } from '../../support/dice.ts';
 import { seedRange } from '../../support/proof.ts';

@@ -2,7 +2,7 @@
 // before another can be elected. Until shortly before that, it needs no round.
 
 import { expect, test } from 'vitest';
-import type { Message } from '../../../src/core/raft/messages.ts';
+import type { Message } from '../../../src/core/engine/raft/messages.ts';
 import { CoreCluster } from '../../support/core-cluster.ts';
 
 const ELECTION_TICKS = 20;

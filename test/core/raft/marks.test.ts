@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { MARKS_MAX, markData } from '../../../src/core/raft/extensions/marks.ts';
-import { NO_DATA } from '../../../src/core/raft/types.ts';
+import { MARKS_MAX, markData } from '../../../src/core/engine/raft/extensions/marks.ts';
+import { NO_DATA } from '../../../src/core/engine/raft/types.ts';
 import { entry } from '../../support/core-cluster.ts';
 import { at, follower, leader, metaAt, newLeader, Replica } from './replica.ts';
 

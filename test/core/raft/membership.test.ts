@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { NO_DATA, NO_NODE } from '../../../src/core/raft/types.ts';
+import { NO_DATA, NO_NODE } from '../../../src/core/engine/raft/types.ts';
 import { bytes, entry, logOf, voters } from '../../support/core-cluster.ts';
 import {
   at,

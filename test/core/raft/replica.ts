@@ -3,17 +3,21 @@
 // after ten ticks.
 
 import assert from 'node:assert/strict';
-import { type CommitLimit, DEFAULTS, type RaftConfig } from '../../../src/core/raft/config.ts';
-import type { Input, Ready } from '../../../src/core/raft/io.ts';
-import type { Message } from '../../../src/core/raft/messages.ts';
-import { Raft } from '../../../src/core/raft/raft.ts';
+import {
+  type CommitLimit,
+  DEFAULTS,
+  type RaftConfig,
+} from '../../../src/core/engine/raft/config.ts';
+import type { Input, Ready } from '../../../src/core/engine/raft/io.ts';
+import type { Message } from '../../../src/core/engine/raft/messages.ts';
+import { Raft } from '../../../src/core/engine/raft/raft.ts';
 import {
   type ConfigChange,
   type Configuration,
   type Entry,
   NO_DATA,
   type SnapshotMeta,
-} from '../../../src/core/raft/types.ts';
+} from '../../../src/core/engine/raft/types.ts';
 import { logOf, voters } from '../../support/core-cluster.ts';
 
 export const FIVE = voters(1, 2, 3, 4, 5);

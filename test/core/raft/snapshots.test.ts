@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { INSTALLED, UNUSABLE } from '../../../src/core/raft/snapshot.ts';
-import { NO_NODE } from '../../../src/core/raft/types.ts';
+import { INSTALLED, UNUSABLE } from '../../../src/core/engine/raft/snapshot.ts';
+import { NO_NODE } from '../../../src/core/engine/raft/types.ts';
 import { bytes, entry } from '../../support/core-cluster.ts';
 import {
   at,

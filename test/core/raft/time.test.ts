@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { NO_NODE } from '../../../src/core/raft/types.ts';
+import { NO_NODE } from '../../../src/core/engine/raft/types.ts';
 import { voters } from '../../support/core-cluster.ts';
 import { FIVE, follower, leader, newLeader, Replica } from './replica.ts';
 

@@ -1,12 +1,17 @@
 // Cores and messages and nothing else, for searches that begin anew ten thousand times: no checks
 // at each step, storage that confirms at once. test/support/core-cluster.ts is the one for the rest.
 
-import { DEFAULTS } from '../../../src/core/raft/config.ts';
-import type { Input } from '../../../src/core/raft/io.ts';
-import type { Message } from '../../../src/core/raft/messages.ts';
-import { Raft } from '../../../src/core/raft/raft.ts';
-import type { ConfigChange, Configuration, NodeId, Term } from '../../../src/core/raft/types.ts';
-import { NO_DATA, ORIGIN } from '../../../src/core/raft/types.ts';
+import { DEFAULTS } from '../../../src/core/engine/raft/config.ts';
+import type { Input } from '../../../src/core/engine/raft/io.ts';
+import type { Message } from '../../../src/core/engine/raft/messages.ts';
+import { Raft } from '../../../src/core/engine/raft/raft.ts';
+import type {
+  ConfigChange,
+  Configuration,
+  NodeId,
+  Term,
+} from '../../../src/core/engine/raft/types.ts';
+import { NO_DATA, ORIGIN } from '../../../src/core/engine/raft/types.ts';
 
 export interface BareNode {
   readonly id: NodeId;

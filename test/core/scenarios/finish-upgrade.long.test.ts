@@ -2,7 +2,7 @@
 // test/compat/released/rollback.waiting.test.ts.
 
 import { describe, expect, test } from 'vitest';
-import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import { Service } from '../../library/instances/virtual-service.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
 import { stormClock } from '../../support/storm-seeds.ts';

@@ -7,8 +7,8 @@
 
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
-import type { Message } from '../../../src/core/raft/messages.ts';
-import type { ConfigChange, NodeId, Term } from '../../../src/core/raft/types.ts';
+import type { Message } from '../../../src/core/engine/raft/messages.ts';
+import type { ConfigChange, NodeId, Term } from '../../../src/core/engine/raft/types.ts';
 import { voters } from '../../support/core-cluster.ts';
 import { BareCluster } from './bare-cluster.ts';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
 import { type KontikiLab, kontikiLab } from '../../../lab/kontiki/kontiki.ts';
 import type { KontikiServer } from '../../../lab/kontiki/server.ts';
-import type { ConfigChange } from '../../../src/core/raft/types.ts';
+import type { ConfigChange } from '../../../src/core/engine/raft/types.ts';
 import { CoreCluster, entry, voters } from '../../support/core-cluster.ts';
 import { seedRange } from '../../support/proof.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { kontikiLab } from '../../../lab/kontiki/kontiki.ts';
 import type { KontikiServer } from '../../../lab/kontiki/server.ts';
-import type { Loss } from '../../../src/core/storage/memory/inode.ts';
+import type { Loss } from '../../../src/core/engine/storage/memory/inode.ts';
 import { sampledInCi } from '../../support/proof.ts';
 
 /** What becomes of writes that were not synced, and whether the last operation comes to nothing. */

@@ -1,8 +1,8 @@
 // What the TCP transport reports about a peer, on simulated sockets.
 
 import { expect, test } from 'vitest';
+import type { Presence } from '../../../src/core/engine/wire/transport.ts';
 import { SocketTransport } from '../../../src/core/transport/tcp/transport.ts';
-import type { Presence } from '../../../src/core/transport/transport.ts';
 import { PeerNetwork } from '../../../src/verify/sim/host/network/network.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { Process } from '../../../src/verify/sim/time/process.ts';

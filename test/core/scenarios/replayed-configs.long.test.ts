@@ -2,7 +2,7 @@
 // overwrites.
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Message } from '../../../src/core/raft/messages.ts';
+import type { Message } from '../../../src/core/engine/raft/messages.ts';
 import type { TransportKind } from '../../../src/core/replica/kinds.ts';
 import { memoryTransport } from '../../../src/core/replica/system-transport.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
-import type { Entry } from '../../../src/core/raft/types.ts';
+import type { Entry } from '../../../src/core/engine/raft/types.ts';
 import { CoreCluster, logOf, voters } from '../../support/core-cluster.ts';
 
 const plain = { preVote: false, checkQuorum: false };

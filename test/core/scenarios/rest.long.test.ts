@@ -1,7 +1,7 @@
-// Slower heartbeats at rest (src/core/raft/extensions/rest.ts), on nodes with the default timing.
+// Slower heartbeats at rest (src/core/engine/raft/extensions/rest.ts), on nodes with the default timing.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Message } from '../../../src/core/raft/messages.ts';
+import type { Message } from '../../../src/core/engine/raft/messages.ts';
 import type { Settings } from '../../../src/core/replica/settings.ts';
 import { MemoryTransport } from '../../../src/core/transport/memory-transport.ts';
 import { Counter, NodeCluster } from '../../support/node-cluster.ts';

@@ -1,10 +1,10 @@
 // recoverCluster() on a damaged directory that holds the last copy of the data.
 
 import { expect, test } from 'vitest';
+import { writeDataLossMarker } from '../../../src/core/engine/storage/data-loss-marker.ts';
+import type { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
 import type { Loss } from '../../../src/core/replica/lost-quorum.ts';
 import { storageOn } from '../../../src/core/replica/system-storage.ts';
-import { writeDataLossMarker } from '../../../src/core/storage/data-loss-marker.ts';
-import type { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
 import { recoverCluster } from '../../../src/library/entry/recover-cluster.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
 import { stormClock } from '../../support/storm-seeds.ts';

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict';
 import { promiseHooks } from 'node:v8';
 import { onTestFinished, test, vi } from 'vitest';
-import type { Done } from '../../../src/core/storage/disk.ts';
-import { StorageError } from '../../../src/core/storage/log-store.ts';
-import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
-import { MemoryFile } from '../../../src/core/storage/memory/file.ts';
-import { type FileLogStore, openLogStore } from '../../../src/core/storage/open.ts';
-import { finishSalvage } from '../../../src/core/storage/salvage/rewrite.ts';
-import { scanLog } from '../../../src/core/storage/salvage/scan-log.ts';
+import type { Done } from '../../../src/core/engine/storage/disk.ts';
+import { StorageError } from '../../../src/core/engine/storage/log-store.ts';
+import { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
+import { MemoryFile } from '../../../src/core/engine/storage/memory/file.ts';
+import { type FileLogStore, openLogStore } from '../../../src/core/engine/storage/open.ts';
+import { finishSalvage } from '../../../src/core/engine/storage/salvage/rewrite.ts';
+import { scanLog } from '../../../src/core/engine/storage/salvage/scan-log.ts';
 import { forEachCombination } from '../../support/combinations.ts';
 import { Dice } from '../../support/dice.ts';
 import {

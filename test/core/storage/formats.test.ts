@@ -6,35 +6,38 @@ import {
   checkNoDataLossMarker,
   RemovedError,
   writeDataLossMarker,
-} from '../../../src/core/storage/data-loss-marker.ts';
-import { readSmallFile, spareBytesOf } from '../../../src/core/storage/disk.ts';
-import { readIdentity, writeIdentity } from '../../../src/core/storage/identity.ts';
+} from '../../../src/core/engine/storage/data-loss-marker.ts';
+import { readSmallFile, spareBytesOf } from '../../../src/core/engine/storage/disk.ts';
+import { readIdentity, writeIdentity } from '../../../src/core/engine/storage/identity.ts';
 import {
   beginBatch,
   isStamped,
   PAYLOAD_BYTES_MAX,
   readBatchHeader,
   sealBatch,
-} from '../../../src/core/storage/log/batch.ts';
-import { decodeSegmentHeader, encodeSegmentHeader } from '../../../src/core/storage/log/segment.ts';
-import { WindowReader } from '../../../src/core/storage/log/window-reader.ts';
-import { type SnapshotWriter, StorageError } from '../../../src/core/storage/log-store.ts';
-import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
-import { readNotes, writeNote } from '../../../src/core/storage/notes.ts';
-import { openLogStore } from '../../../src/core/storage/open.ts';
-import { readCommittedHistory } from '../../../src/core/storage/salvage/committed-history.ts';
-import { inspectDirectory } from '../../../src/core/storage/salvage/inspect.ts';
-import { openDamagedStore } from '../../../src/core/storage/set-aside.ts';
-import { nameOf, SnapshotFiles } from '../../../src/core/storage/snapshots/files.ts';
+} from '../../../src/core/engine/storage/log/batch.ts';
+import {
+  decodeSegmentHeader,
+  encodeSegmentHeader,
+} from '../../../src/core/engine/storage/log/segment.ts';
+import { WindowReader } from '../../../src/core/engine/storage/log/window-reader.ts';
+import { type SnapshotWriter, StorageError } from '../../../src/core/engine/storage/log-store.ts';
+import { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
+import { readNotes, writeNote } from '../../../src/core/engine/storage/notes.ts';
+import { openLogStore } from '../../../src/core/engine/storage/open.ts';
+import { readCommittedHistory } from '../../../src/core/engine/storage/salvage/committed-history.ts';
+import { inspectDirectory } from '../../../src/core/engine/storage/salvage/inspect.ts';
+import { openDamagedStore } from '../../../src/core/engine/storage/set-aside.ts';
+import { nameOf, SnapshotFiles } from '../../../src/core/engine/storage/snapshots/files.ts';
 import {
   SnapshotParser,
   writeSnapshotEnd,
   writeSnapshotHeader,
-} from '../../../src/core/storage/snapshots/format.ts';
-import { ByteWriter, WireError } from '../../../src/core/wire/bytes.ts';
-import { crc32c } from '../../../src/core/wire/crc32c.ts';
-import { derivedBirth } from '../../../src/core/wire/derived-identity.ts';
-import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
+} from '../../../src/core/engine/storage/snapshots/format.ts';
+import { ByteWriter, WireError } from '../../../src/core/engine/wire/bytes.ts';
+import { crc32c } from '../../../src/core/engine/wire/crc32c.ts';
+import { derivedBirth } from '../../../src/core/engine/wire/derived-identity.ts';
+import { WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import { forEachCombination } from '../../support/combinations.ts';
 import { Dice } from '../../support/dice.ts';
 import { CONFIG, FIRST_STATE, IDENTITY, snapshotAt } from '../conformance/storage-fixtures.ts';

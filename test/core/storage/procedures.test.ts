@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { describe, test } from 'vitest';
-import { StorageError } from '../../../src/core/storage/log-store.ts';
-import type { DiskOp, MemoryDisk, Verdict } from '../../../src/core/storage/memory/disk.ts';
+import { StorageError } from '../../../src/core/engine/storage/log-store.ts';
+import type { DiskOp, MemoryDisk, Verdict } from '../../../src/core/engine/storage/memory/disk.ts';
 import { IS_PROOF } from '../../support/proof.ts';
 import { seededRandom } from '../conformance/storage-fixtures.ts';
 import {

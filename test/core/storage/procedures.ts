@@ -1,14 +1,14 @@
 // Everything that changes a data directory, with what the next start must find afterwards.
 
 import assert from 'node:assert/strict';
-import { type Identity, StorageError } from '../../../src/core/storage/log-store.ts';
-import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
-import { type FileLogStore, openLogStore } from '../../../src/core/storage/open.ts';
-import { inspectDirectory } from '../../../src/core/storage/salvage/inspect.ts';
-import * as rewrite from '../../../src/core/storage/salvage/rewrite.ts';
-import { openDamagedStore } from '../../../src/core/storage/set-aside.ts';
-import { crc32c } from '../../../src/core/wire/crc32c.ts';
-import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { type Identity, StorageError } from '../../../src/core/engine/storage/log-store.ts';
+import { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
+import { type FileLogStore, openLogStore } from '../../../src/core/engine/storage/open.ts';
+import { inspectDirectory } from '../../../src/core/engine/storage/salvage/inspect.ts';
+import * as rewrite from '../../../src/core/engine/storage/salvage/rewrite.ts';
+import { openDamagedStore } from '../../../src/core/engine/storage/set-aside.ts';
+import { crc32c } from '../../../src/core/engine/wire/crc32c.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import {
   append,
   entries,

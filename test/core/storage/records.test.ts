@@ -2,15 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'vitest';
-import { markData } from '../../../src/core/raft/extensions/marks.ts';
-import type { Entry, LogId } from '../../../src/core/raft/types.ts';
-import { LogShape } from '../../../src/core/storage/log/log-shape.ts';
-import * as records from '../../../src/core/storage/log/record.ts';
-import { Replay } from '../../../src/core/storage/log/replay.ts';
-import { committedHistory } from '../../../src/core/storage/salvage/committed-history.ts';
-import { entriesAfter, outlineOf } from '../../../src/core/storage/salvage/intact-entries.ts';
-import type { ScannedRecord } from '../../../src/core/storage/salvage/scan-log.ts';
-import { ByteWriter, WireError } from '../../../src/core/wire/bytes.ts';
+import { markData } from '../../../src/core/engine/raft/extensions/marks.ts';
+import type { Entry, LogId } from '../../../src/core/engine/raft/types.ts';
+import { LogShape } from '../../../src/core/engine/storage/log/log-shape.ts';
+import * as records from '../../../src/core/engine/storage/log/record.ts';
+import { Replay } from '../../../src/core/engine/storage/log/replay.ts';
+import { committedHistory } from '../../../src/core/engine/storage/salvage/committed-history.ts';
+import {
+  entriesAfter,
+  outlineOf,
+} from '../../../src/core/engine/storage/salvage/intact-entries.ts';
+import type { ScannedRecord } from '../../../src/core/engine/storage/salvage/scan-log.ts';
+import { ByteWriter, WireError } from '../../../src/core/engine/wire/bytes.ts';
 import { Dice } from '../../support/dice.ts';
 import { CONFIG, entries, entry, hardState, snapshotAt } from '../conformance/storage-fixtures.ts';
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { onTestFinished, test, vi } from 'vitest';
 import { Slab } from '../../../src/core/base/slab.ts';
-import type { Entry } from '../../../src/core/raft/types.ts';
+import type { Entry } from '../../../src/core/engine/raft/types.ts';
 import {
   type BatchHeader,
   type BatchLink,
@@ -12,15 +12,15 @@ import {
   readBatchHeader,
   readPayload,
   sealBatch,
-} from '../../../src/core/storage/log/batch.ts';
-import { type LogRecord, readRecord } from '../../../src/core/storage/log/record.ts';
-import { recoverLog } from '../../../src/core/storage/log/recovery.ts';
-import { segmentPath } from '../../../src/core/storage/log/segment.ts';
-import { WindowReader } from '../../../src/core/storage/log/window-reader.ts';
-import { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
-import { type LogStoreOptions, openLogStore } from '../../../src/core/storage/open.ts';
-import { inspectDirectory } from '../../../src/core/storage/salvage/inspect.ts';
-import { ByteReader, ByteWriter } from '../../../src/core/wire/bytes.ts';
+} from '../../../src/core/engine/storage/log/batch.ts';
+import { type LogRecord, readRecord } from '../../../src/core/engine/storage/log/record.ts';
+import { recoverLog } from '../../../src/core/engine/storage/log/recovery.ts';
+import { segmentPath } from '../../../src/core/engine/storage/log/segment.ts';
+import { WindowReader } from '../../../src/core/engine/storage/log/window-reader.ts';
+import { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
+import { type LogStoreOptions, openLogStore } from '../../../src/core/engine/storage/open.ts';
+import { inspectDirectory } from '../../../src/core/engine/storage/salvage/inspect.ts';
+import { ByteReader, ByteWriter } from '../../../src/core/engine/wire/bytes.ts';
 import { forEachCombination } from '../../support/combinations.ts';
 import { Dice } from '../../support/dice.ts';
 import {

@@ -1,6 +1,6 @@
 // Random commands for the tables of a library node. The compiler demands an entry here for each new kind and verb.
 
-import type { LogId } from '../../../src/core/raft/types.ts';
+import type { LogId } from '../../../src/core/engine/raft/types.ts';
 import type { StateRecord } from '../../../src/library/instances/agreement/state-record.ts';
 import type { AgreementCommand } from '../../../src/library/instances/agreement/table.ts';
 import type { InternalCommand } from '../../../src/library/node/formats/envelope.ts';

@@ -1,7 +1,7 @@
 // The three kinds of a library node's state: in memory, on disk with a schema, and on disk with transactions.
 
 import { jsonCodec } from '../../../src/core/base/json-codec.ts';
-import type { LogId } from '../../../src/core/raft/types.ts';
+import type { LogId } from '../../../src/core/engine/raft/types.ts';
 import { StateRecord } from '../../../src/library/instances/agreement/state-record.ts';
 import { openState } from '../../../src/library/node/durable/open-state.ts';
 import {

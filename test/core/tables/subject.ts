@@ -1,18 +1,18 @@
 // A state machine with the driver's own tables, as the property of snapshots sees it.
 
+import { ApplyBatch } from '../../../src/core/engine/driver/apply/apply-batch.ts';
+import { SESSION_PREFIX, SessionTable } from '../../../src/core/engine/driver/apply/sessions.ts';
+import type { ReplyCodec } from '../../../src/core/engine/driver/driver-types.ts';
+import type { Machine } from '../../../src/core/engine/driver/machine.ts';
+import type { Entry, LogId } from '../../../src/core/engine/raft/types.ts';
+import { NO_DATA } from '../../../src/core/engine/raft/types.ts';
+import { FORMATS_MIN } from '../../../src/core/engine/wire/message.ts';
 import {
   AddressBook,
   EMPTY_CONFIG,
   encodeAddressBook,
 } from '../../../src/core/members/address-book.ts';
-import type { Entry, LogId } from '../../../src/core/raft/types.ts';
-import { NO_DATA } from '../../../src/core/raft/types.ts';
-import { ApplyBatch } from '../../../src/core/replica/driver/apply/apply-batch.ts';
-import { SESSION_PREFIX, SessionTable } from '../../../src/core/replica/driver/apply/sessions.ts';
-import type { ReplyCodec } from '../../../src/core/replica/driver/driver-types.ts';
-import type { Machine } from '../../../src/core/replica/driver/machine.ts';
 import { storedBook } from '../../../src/core/replica/members/stored-configs.ts';
-import { FORMATS_MIN } from '../../../src/core/wire/message.ts';
 import type { Dice } from '../../support/dice.ts';
 
 export interface Subject<M extends Machine = Machine> {

@@ -1,8 +1,8 @@
 // Plays a transcript: lines that begin with `>` are commands for a cluster of cores, and below each stands
 // what the nodes then did: who, upon what, by which rule of the paper, and what changed.
 
-import type { TraceEvent, TraceState } from '../../../src/core/raft/trace.ts';
-import type { LogId, NodeId } from '../../../src/core/raft/types.ts';
+import type { TraceEvent, TraceState } from '../../../src/core/engine/raft/trace.ts';
+import type { LogId, NodeId } from '../../../src/core/engine/raft/types.ts';
 import { CoreCluster } from '../../support/core-cluster.ts';
 
 type Command = (cluster: CoreCluster, ids: readonly number[], text: string) => void;

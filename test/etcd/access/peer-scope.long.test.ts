@@ -1,9 +1,9 @@
 // Peer scopes over real sockets. test/compat/released/scope.long.test.ts has the rolling update.
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import type { Answer, MemberProof } from '../../../src/core/replica/peer-options.ts';
 import { tcpTransport } from '../../../src/core/replica/system-transport.ts';
-import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { Authority } from '../../support/certificates.ts';
 import { suiteDirectory } from '../../support/directories.ts';
 import { freePorts } from '../../support/process-ports.ts';

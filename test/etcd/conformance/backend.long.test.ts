@@ -1,8 +1,8 @@
 // One suite for every Backend: what the store builds on must be the same in memory and in LMDB.
 
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Entry } from '../../../src/core/raft/types.ts';
-import type { Machine } from '../../../src/core/replica/driver/machine.ts';
+import type { Machine } from '../../../src/core/engine/driver/machine.ts';
+import type { Entry } from '../../../src/core/engine/raft/types.ts';
 import { emptyPutRequest, encodePutRequest } from '../../../src/etcd/api/kv-codec.ts';
 import { toBytes } from '../../../src/etcd/api/proto-writer.ts';
 import {

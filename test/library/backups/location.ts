@@ -1,8 +1,8 @@
 // A backup location in memory, and the clusters that fill it. Each history remembers what really happened, and when.
 
 import { jsonCodec } from '../../../src/core/base/json-codec.ts';
+import type { Entry } from '../../../src/core/engine/raft/types.ts';
 import type { Lineage, LineageRecord } from '../../../src/core/members/lineage.ts';
-import type { Entry } from '../../../src/core/raft/types.ts';
 import type { BackupStore } from '../../../src/library/entry/index.ts';
 import { CATALOGS, type CatalogBackup } from '../../../src/library/node/backups/catalog.ts';
 import {

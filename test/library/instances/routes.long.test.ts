@@ -1,7 +1,7 @@
 // The limits, deadlines and outcomes of a call are the same on each route to the leader.
 
 import { describe, expect, test } from 'vitest';
-import { LIMITS } from '../../../src/core/replica/driver/driver-types.ts';
+import { LIMITS } from '../../../src/core/engine/driver/driver-types.ts';
 import { JournaledService, type Replica } from './leased-service.ts';
 import type { Node } from './virtual-service.ts';
 

@@ -1,7 +1,7 @@
 // The end of an upgrade beside standbys, in virtual time. Real releases meet in test/compat/released.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import { Mailboxes } from '../../../src/library/instances/standby/mailboxes.ts';
 import { JournaledService } from './leased-service.ts';
 

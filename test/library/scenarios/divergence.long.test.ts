@@ -1,7 +1,7 @@
 // Whole nodes in virtual time whose disks are set back so far that two histories come about.
 
 import { describe, expect, test } from 'vitest';
-import type { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
+import type { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
 import { recoverCluster } from '../../../src/library/entry/recover-cluster.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
 

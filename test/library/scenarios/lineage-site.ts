@@ -1,7 +1,7 @@
 // Three nodes with a backup location, in virtual time. Two sites have the same addresses, and can't reach each other.
 
 import { expect } from 'vitest';
-import type { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
+import type { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
 import type { BackupSettings } from '../../../src/library/entry/index.ts';
 import type { OpenOptions } from '../../../src/library/node/open/open-node.ts';
 import { type MemoryBackups, MemoryDirectory } from '../../support/memory-backups.ts';

@@ -1,7 +1,7 @@
 // Restores and recoveries among several clusters, in virtual time. Each wait is followed by its advice.
 
 import { expect, test } from 'vitest';
-import type { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
+import type { MemoryDisk } from '../../../src/core/engine/storage/memory/disk.ts';
 import { recoverCluster } from '../../../src/library/entry/index.ts';
 import { MemoryBackups, MemoryDirectory } from '../../support/memory-backups.ts';
 import { seedRange } from '../../support/proof.ts';

@@ -1,7 +1,7 @@
 // The pause of the other nodes when one crashes, closes or freezes. In virtual time.
 
 import { describe, expect, test } from 'vitest';
-import { LEASE_MS } from '../../../src/core/replica/driver/leases/lease-cell.ts';
+import { LEASE_MS } from '../../../src/core/engine/driver/leases/lease-cell.ts';
 import { database } from '../../../src/library/sqlite/index.ts';
 import { giveCrashHints } from '../../support/crash-hints.ts';
 import { virtualCluster } from './virtual-cluster.ts';

@@ -3,7 +3,7 @@
 import { rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
-import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
+import { WIRE_VERSION } from '../../../src/core/engine/wire/message.ts';
 import { FORMAT_FROM } from '../../../src/library/node/interfaces/durable-state-machine.ts';
 import { type SqliteContext, sqliteMachine } from '../../../src/library/sqlite/index.ts';
 import { until } from '../../support/process-wait.ts';

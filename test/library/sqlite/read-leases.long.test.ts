@@ -3,7 +3,7 @@
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Clock } from '../../../src/core/base/clock.ts';
-import { LEASE_MS } from '../../../src/core/replica/driver/leases/lease-cell.ts';
+import { LEASE_MS } from '../../../src/core/engine/driver/leases/lease-cell.ts';
 import { SharedStates } from '../../../src/library/node/machine/dev-checks.ts';
 import { leaseFormOf } from '../../../src/library/node/open/lease-form.ts';
 import {

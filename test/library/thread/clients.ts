@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { KontikiError } from '../../../src/core/base/errors.ts';
 import { jsonCodec } from '../../../src/core/base/json-codec.ts';
-import type { ProposalSink } from '../../../src/core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../src/core/engine/driver/driver-types.ts';
 import { readReply } from '../../../src/library/node/formats/reply.ts';
 import type { Dice } from '../../support/dice.ts';
 import { IDS, type ListNode, type Member } from './threaded-cluster.ts';

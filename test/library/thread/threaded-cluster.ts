@@ -3,7 +3,7 @@
 // Messages between the threads are late, but in order, as on a MessagePort. Queries and the shared status overtake them,
 // and a call's answer overtakes those of earlier calls that wait for the machine's disk.
 
-import type { NodeId } from '../../../src/core/raft/types.ts';
+import type { NodeId } from '../../../src/core/engine/raft/types.ts';
 import type { OpenOptions, Surroundings } from '../../../src/library/node/open/open-node.ts';
 import type { KontikiNode } from '../../../src/library/node/runtime/node.ts';
 import type { Dice } from '../../support/dice.ts';

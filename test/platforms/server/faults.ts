@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { closeSync, existsSync, openSync, readdirSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { segmentNumber } from '../../../src/core/storage/log/segment.ts';
+import { segmentNumber } from '../../../src/core/engine/storage/log/segment.ts';
 import { parseBackupName } from '../../../src/etcd/server/backup/backup-dir.ts';
 import { pause } from '../../support/process-wait.ts';
 import { eventually, TIMEOUT_SECONDS } from '../deployment/steps.ts';

@@ -1,6 +1,6 @@
 // What a sample of an embedded cluster's data holds: written with any build of the library, read with any.
 
-import type { ProposalSink } from '../../../src/core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../src/core/engine/driver/driver-types.ts';
 import type { devCluster } from '../../../src/library/entry/index.ts';
 
 interface Command {

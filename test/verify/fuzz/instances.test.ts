@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest';
 import { KontikiError } from '../../../src/core/base/errors.ts';
 import { jsonCodec } from '../../../src/core/base/json-codec.ts';
+import { isVoter } from '../../../src/core/engine/raft/quorum.ts';
+import { NO_DATA } from '../../../src/core/engine/raft/types.ts';
 import { EMPTY_CONFIG, membersAndGuests } from '../../../src/core/members/address-book.ts';
-import { isVoter } from '../../../src/core/raft/quorum.ts';
-import { NO_DATA } from '../../../src/core/raft/types.ts';
 import { callerOf, perform } from '../../../src/library/instances/calls/requests.ts';
 import {
   encodeStatus,

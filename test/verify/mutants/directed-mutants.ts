@@ -85,7 +85,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a leader counts on its own election timeout, while others have a shorter one',
     edits: [
       {
-        file: 'src/core/raft/extensions/lease.ts',
+        file: 'src/core/engine/raft/extensions/lease.ts',
         find: 'Math.min(electionTicks, (promise.patienceMs ?? 0) / tickMs)',
         replace: 'electionTicks',
       },
@@ -103,7 +103,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a state fits a log by index and term alone',
     edits: [
       {
-        file: 'src/core/replica/driver/recovery.ts',
+        file: 'src/core/engine/driver/recovery.ts',
         find: 'if (isOfOtherHistory(machine, recovered))',
         replace: 'if (false)',
       },
@@ -139,7 +139,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a leader whose long message is still arriving is taken for dead',
     edits: [
       {
-        file: 'src/core/raft/extensions/link-hints.ts',
+        file: 'src/core/engine/raft/extensions/link-hints.ts',
         find: 'if (core.leader === peer) core.ticksSinceContact = 0;',
         replace: '',
       },
@@ -151,7 +151,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'apply() broke half way, and what it had changed by then stays in the state',
     edits: [
       {
-        file: 'src/core/replica/driver/apply/applier.ts',
+        file: 'src/core/engine/driver/apply/applier.ts',
         find: '      else await machine.reset!();\n',
         replace: '',
       },
@@ -187,19 +187,19 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'as many slow commands as quick ones go into the state machine in one go, and hold the event loop',
     edits: [
       {
-        file: 'src/core/replica/driver/apply/batch-size.ts',
+        file: 'src/core/engine/driver/apply/batch-size.ts',
         find: '    this.max = Math.max(1, Math.floor((commands * applySliceMs) / ms));\n',
         replace: '',
       },
     ],
-    scene: ['src/core/replica/driver/apply/batch-size.test.ts', 'slow commands'],
+    scene: ['src/core/engine/driver/apply/batch-size.test.ts', 'slow commands'],
   },
   {
     name: 'follower-read-before-the-first-commit',
     trap: "a new leader answers a follower's read before it knows what is committed",
     edits: [
       {
-        file: 'src/core/raft/extensions/quorum-reads.ts',
+        file: 'src/core/engine/raft/extensions/quorum-reads.ts',
         find: 'm.term !== core.currentTerm || core.log.commitIndex < role.termStart',
         replace: 'm.term !== core.currentTerm',
       },

@@ -96,7 +96,11 @@ export const DURABLE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     scene: ['test/library/sqlite/migrations.waiting.test.ts', 'new member gets a copy'],
     edits: [
-      { file: 'src/core/raft/compaction.ts', find: 'Math.min(obsoleteIndex, index),', replace: '' },
+      {
+        file: 'src/core/engine/raft/compaction.ts',
+        find: 'Math.min(obsoleteIndex, index),',
+        replace: '',
+      },
     ],
   },
 ];

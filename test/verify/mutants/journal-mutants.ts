@@ -18,7 +18,7 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'commit-before-the-journal',
     'J1: a write is acknowledged before the store has it',
-    ['core/raft/extensions/commit-limit', 'core.config.commitLimit?.(n) ?? n', 'n'],
+    ['core/engine/raft/extensions/commit-limit', 'core.config.commitLimit?.(n) ?? n', 'n'],
     [JOURNAL, 'crash of all 1 '],
   ),
   bug(

@@ -24,18 +24,18 @@ function mutant(name: string, trap: string, ...edits: Edit[]): Mutant {
 }
 
 const raft = (name: string, trap: string, file: string, find: string, replace: string): Mutant =>
-  mutant(name, trap, { file: `src/core/raft/${file}`, find, replace });
+  mutant(name, trap, { file: `src/core/engine/raft/${file}`, find, replace });
 
 /** Writes under way still count for entries that were truncated since. */
 const FORGETS_NO_WRITES: Edit = {
-  file: 'src/core/raft/core.ts',
+  file: 'src/core/engine/raft/core.ts',
   find: 'for (const ready of this.inflight) {',
   replace: 'for (const ready of [] as InflightReady[]) {',
 };
 
 /** Two nodes that ask at the same moment run in the same term. */
 export const STEPS_NOT_BACK: Edit = {
-  file: 'src/core/raft/extensions/pre-vote.ts',
+  file: 'src/core/engine/raft/extensions/pre-vote.ts',
   find: '  if (upToDate) maybeWithdraw(core, m);\n',
   replace: '',
 };
@@ -137,7 +137,7 @@ export const MUTANTS: readonly Mutant[] = [
     'no-random-timeout',
     'split votes for ever',
     {
-      file: 'src/core/raft/core.ts',
+      file: 'src/core/engine/raft/core.ts',
       find: 'electionTicks + Math.floor(random() * electionTicks)',
       replace: 'electionTicks + 0 * Math.floor(random())',
     },
@@ -226,7 +226,7 @@ export const MUTANTS: readonly Mutant[] = [
     'aba-confirmation',
     'confirmation of a rewritten index',
     {
-      file: 'src/core/raft/log.ts',
+      file: 'src/core/engine/raft/log.ts',
       find: 'if (id.index <= this.#stableIndex || !this.matches(id)) return;',
       replace: 'if (id.index <= this.#stableIndex || id.index > this.lastIndex) return;',
     },
@@ -459,12 +459,12 @@ export const MUTANTS: readonly Mutant[] = [
     'old-snapshot-installed',
     'etcd 18055: an older snapshot takes the state back',
     {
-      file: 'src/core/raft/log.ts',
+      file: 'src/core/engine/raft/log.ts',
       find: 'return index > this.#commitIndex || (this.lacksState && index >= this.#snapshot.last.index);',
       replace: 'return index > 0;',
     },
     {
-      file: 'src/core/raft/log.ts',
+      file: 'src/core/engine/raft/log.ts',
       find: '    if (meta.last.index <= this.#commitIndex) return;\n',
       replace: '',
     },
@@ -482,46 +482,46 @@ export const MUTANTS: readonly Mutant[] = [
     'fsync-error-ignored',
     'fsyncgate (PostgreSQL 2018)',
     {
-      file: 'src/core/replica/driver/persister.ts',
+      file: 'src/core/engine/driver/persister.ts',
       find: 'if (error !== null) return this.#failed(error);',
       replace: '',
     },
     {
-      file: 'src/core/replica/driver/persister.ts',
+      file: 'src/core/engine/driver/persister.ts',
       find: '    store.onFailure = failed;\n',
       replace: '',
     },
   ),
   mutant('after-persist-at-once', 'the driver sends before it has persisted', {
-    file: 'src/core/replica/driver/persister.ts',
+    file: 'src/core/engine/driver/persister.ts',
     find: '    this.#store.append({ hardState, entries, snapshot }, error => this.#written(pending, error));',
     replace:
       '    this.#finish(pending.number, pending.afterPersist, true);\n    this.#store.append({ hardState, entries, snapshot }, error => error && this.#written(pending, error));',
   }),
   mutant('error-says-not-applied', 'an error is taken for "not committed" (RedisRaft 23)', {
-    file: 'src/core/replica/driver/proposals.ts',
+    file: 'src/core/engine/driver/proposals.ts',
     find: "const text = 'the command was not committed in time, but may still be committed later.';\n  return new KontikiError('TIMEOUT', 'unknown',",
     replace:
       "const text = 'the command was not committed in time, but may still be committed later.';\n  return new KontikiError('TIMEOUT', 'not-applied',",
   }),
   mutant('leader-change-says-not-applied', 'an error is taken for "not committed"', {
-    file: 'src/core/replica/driver/proposals.ts',
+    file: 'src/core/engine/driver/proposals.ts',
     find: "const text = 'the leader changed before it answered the command.';\n  return new KontikiError('LEADER_CHANGED', 'unknown',",
     replace:
       "const text = 'the leader changed before it answered the command.';\n  return new KontikiError('LEADER_CHANGED', 'not-applied',",
   }),
   mutant('wrong-client-answered', 'guide: the index is reused by another leader', {
-    file: 'src/core/replica/driver/proposals.ts',
+    file: 'src/core/engine/driver/proposals.ts',
     find: 'if (batch.term === term) return sink;',
     replace: 'if (batch.term > 0) return sink;',
   }),
   mutant('session-forgets', 'guide: a repeat is taken for a new command', {
-    file: 'src/core/replica/driver/apply/sessions.ts',
+    file: 'src/core/engine/driver/apply/sessions.ts',
     find: 'if (known !== undefined) return known;',
     replace: '',
   }),
   mutant('sessions-not-stored', 'guide: the session table is not part of the state', {
-    file: 'src/core/replica/driver/apply/sessions.ts',
+    file: 'src/core/engine/driver/apply/sessions.ts',
     find: 'const { lastUse, highest, slots } = session;',
     replace: 'const { lastUse, highest, slots } = { ...session, slots: [] as Slot[] };',
   }),
@@ -529,69 +529,72 @@ export const MUTANTS: readonly Mutant[] = [
     'read-not-waited',
     'a read is served before the state has reached its index',
     {
-      file: 'src/core/replica/driver/reads.ts',
+      file: 'src/core/engine/driver/reads.ts',
       find: 'const due = this.#untilApplied.filter(group => group.index <= index);',
       replace: 'const due = this.#untilApplied;',
     },
     {
-      file: 'src/core/replica/driver/reads.ts',
+      file: 'src/core/engine/driver/reads.ts',
       find: 'this.#untilApplied = this.#untilApplied.filter(group => group.index > index);',
       replace: 'this.#untilApplied = [];',
     },
   ),
   mutant('written-is-not-synced', 'etcd 14370, NATS 7564: acknowledged before the sync', {
-    file: 'src/core/storage/log/wal.ts',
+    file: 'src/core/engine/storage/log/wal.ts',
     find: 'active.file.writeAndSync(active.usedBytes, writer.view(), this.#onWritten);',
     replace:
       'void active.file.write(active.usedBytes, writer.view()).then(() => this.#onWritten(null), this.#onWritten);',
   }),
   {
     ...mutant('suffix-written-anew', 'what a snapshot leaves is written once more, in parts', {
-      file: 'src/core/storage/log/wal.ts',
+      file: 'src/core/engine/storage/log/wal.ts',
       find: 'const held = batch.snapshot === null ? 0 : this.#shape!.countHeld(batch.entries);',
       replace: 'const held = 0;',
     }),
-    scene: ['src/core/storage/log/wal.test.ts', 'are all there after a power loss at any write'],
+    scene: [
+      'src/core/engine/storage/log/wal.test.ts',
+      'are all there after a power loss at any write',
+    ],
   },
   mutant('last-batch-only-synced', 'after a failed sync the next one writes nothing', {
-    file: 'src/core/storage/log/recovery.ts',
+    file: 'src/core/engine/storage/log/recovery.ts',
     find: 'await writeAndSync(segment.file, from, bytes);',
     replace: 'await segment.file.sync();',
   }),
   mutant('log-checksum-ignored', 'a damaged batch is believed', {
-    file: 'src/core/storage/log/batch.ts',
+    file: 'src/core/engine/storage/log/batch.ts',
     find: 'return bodyCrc(bytes, at, free, total) === header.bodyCrc ? payload : null;',
     replace: 'return payload;',
   }),
   mutant('damage-is-cut', 'acknowledged data is cut like a torn tail (NATS 7549)', {
-    file: 'src/core/storage/log/recovery.ts',
+    file: 'src/core/engine/storage/log/recovery.ts',
     find: 'if (isStamped(bytes, 0, total)) {',
     replace: 'if (total < 0) {',
   }),
   mutant('applied-index-ahead', 'etcd 13766: the applied index is ahead of the state', {
-    file: 'src/core/replica/driver/loop.ts',
+    file: 'src/core/engine/driver/loop.ts',
     find: 'this.#appliedIndex = machine.applied.index;',
     replace:
       'this.#appliedIndex = Math.min(state.entries.at(-1)?.index ?? 0, machine.applied.index + 1);',
   }),
   mutant('read-number-reused', 'etcd 20418: a repeated question keeps its number', {
-    file: 'src/core/replica/driver/reads.ts',
+    file: 'src/core/engine/driver/reads.ts',
     find: 'this.#number = this.#nextNumber++;',
     replace: 'this.#number = overdue ? this.#number : this.#nextNumber++;',
   }),
   mutant('proposal-sent-twice', 'a proposal is handed on again on behalf of its client', {
-    file: 'src/core/raft/proposals.ts',
+    file: 'src/core/engine/raft/proposals.ts',
     find: "    core.send({ kind: 'forward', from, to, term, batch, proposals });\n",
     replace:
       "    core.send({ kind: 'forward', from, to, term, batch, proposals });\n    core.send({ kind: 'forward', from, to, term, batch, proposals });\n",
   }),
   mutant('segment-name-not-synced', 'NATS 6888: a new file is forgotten by a power loss', {
-    file: 'src/core/storage/log/log-segments.ts',
+    file: 'src/core/engine/storage/log/log-segments.ts',
     find: '      await file.sync();\n      await this.#disk.syncDir(LOG_DIR);\n',
     replace: '      await file.sync();\n',
   }),
   mutant('snapshot-name-not-synced', 'rename without a sync of the directory', {
-    file: 'src/core/storage/snapshots/files.ts',
+    file: 'src/core/engine/storage/snapshots/files.ts',
     find: '    await this.#disk.rename(pathOf(name), pathOf(final));\n    await this.#disk.syncDir(SNAPSHOT_DIR);\n',
     replace: '    await this.#disk.rename(pathOf(name), pathOf(final));\n',
   }),

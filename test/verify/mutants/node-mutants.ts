@@ -31,7 +31,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     plan: 'crashes',
     edits: [
       {
-        file: 'src/core/raft/extensions/early-election.ts',
+        file: 'src/core/engine/raft/extensions/early-election.ts',
         find: 'if (core.config.leaseReads || core.termWithoutLease !== core.currentTerm) return;',
         replace: 'core.heardAtTick = -Infinity;',
       },
@@ -44,7 +44,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     plan: 'single-crash',
     edits: [
       {
-        file: 'src/core/raft/raft.ts',
+        file: 'src/core/engine/raft/raft.ts',
         find: 'return campaignEarly(core, input.peer);',
         replace: 'return;',
       },
@@ -138,7 +138,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/core/replica/driver/loop.ts',
+        file: 'src/core/engine/driver/loop.ts',
         find: "    this.#reads.failAll(reason('not-applied'));",
         replace: '',
       },

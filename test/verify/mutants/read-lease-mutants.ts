@@ -2,7 +2,7 @@
 
 import type { Mutant } from './mutant.ts';
 
-const LEASES = 'src/core/replica/driver/leases';
+const LEASES = 'src/core/engine/driver/leases';
 
 function planted(name: string, trap: string, file: string, find: string, replace: string): Mutant {
   return { name, trap, stack: 'node', plan: 'read-leases', edits: [{ file, find, replace }] };
@@ -19,7 +19,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
   planted(
     'holder-reads-at-commit',
     'a holder reads at its commit index, which lags behind that of the leader',
-    'src/core/raft/extensions/lease-view.ts',
+    'src/core/engine/raft/extensions/lease-view.ts',
     "role.kind === 'leader' ? log.commitIndex : log.lastIndex",
     'log.commitIndex',
   ),

@@ -21,8 +21,8 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     passesMs: [5, 500],
     parts: {
       raft: {
-        sources: [/^src\/core\/raft\//],
-        tests: [/core\/(paper|raft|transcripts)\/[^/]+$/],
+        sources: [/^src\/core\/engine\/raft\//],
+        tests: [/^test\/core\/(paper|raft|transcripts)\/[^/]+$/, /^src\/core\/engine\/raft\//],
       },
     },
   },
@@ -33,9 +33,9 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     parts: {
       // Without the two implementations of `Disk`: one is the tests' own tool, and a mutant of the other could harm real files.
       storage: {
-        sources: [/^src\/core\/storage\/(?!memory|system)/],
+        sources: [/^src\/core\/engine\/storage\/(?!memory|system)/],
         tests: [
-          /^src\/core\/storage\/(?!memory|system)/,
+          /^src\/core\/engine\/storage\/(?!memory|system)/,
           /core\/conformance\/log-store\./,
           /^test\/core\/storage\//,
           /compat\/samples\/newer\./,
@@ -50,9 +50,9 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     passesMs: [30, 300, 3000],
     parts: {
       driver: {
-        sources: [/^src\/core\/replica\/driver\//],
+        sources: [/^src\/core\/engine\/driver\//],
         tests: [
-          /^src\/core\/replica\/driver\//,
+          /^src\/core\/engine\/driver\//,
           /^test\/core\/driver\//,
           /^test\/core\/scenarios\/[^.]+\.test/,
           /^test\/library\/thread\/scenarios\./,

@@ -15,7 +15,7 @@ import { suiteDirectory } from '../../support/directories.ts';
 import { MUTANTS } from '../mutants/mutants.ts';
 import { plant } from '../mutants/plant.ts';
 
-const CORE = resolve('src/core/raft/raft.ts');
+const CORE = resolve('src/core/engine/raft/raft.ts');
 /** More than one only where the core has changed since the seed was noted. */
 const SEEDS_MAX = 300;
 

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Raft } from '../../../src/core/raft/raft.ts';
+import { Raft } from '../../../src/core/engine/raft/raft.ts';
 import * as simulator from '../../../src/verify/sim/run.ts';
 import { stepLine } from '../../../src/verify/sim/trace-text.ts';
 import { Chaos } from '../../../ui/engine/chaos.ts';

@@ -1,7 +1,7 @@
 // The playground's engine without a page: what it shows must be the run that it was asked for.
 
 import { describe, expect, test } from 'vitest';
-import { Raft } from '../../../src/core/raft/raft.ts';
+import { Raft } from '../../../src/core/engine/raft/raft.ts';
 import { Chaos } from '../../../ui/engine/chaos.ts';
 import { Cluster } from '../../../ui/engine/cluster.ts';
 import { concedes } from '../../../ui/engine/departures.ts';

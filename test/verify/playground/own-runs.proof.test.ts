@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { type PageServer, servePage } from '../../../src/cli/demo/page-server.ts';
-import { Raft } from '../../../src/core/raft/raft.ts';
+import { Raft } from '../../../src/core/engine/raft/raft.ts';
 import { Player } from '../../../ui/engine/player.ts';
 import { type Act, USUAL } from '../../../ui/engine/run.ts';
 import { EN } from '../../../ui/words/en.ts';

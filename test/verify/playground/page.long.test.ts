@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import type { Browser, ConsoleMessage, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type PageServer, servePage } from '../../../src/cli/demo/page-server.ts';
-import { Raft } from '../../../src/core/raft/raft.ts';
+import { Raft } from '../../../src/core/engine/raft/raft.ts';
 import { prepare } from '../../../ui/engine/lesson.ts';
 import { Player } from '../../../ui/engine/player.ts';
 import { USUAL } from '../../../ui/engine/run.ts';

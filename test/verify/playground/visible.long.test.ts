@@ -154,7 +154,9 @@ describe.skipIf(path === null)('the playground', { timeout: PATIENCE_MS }, () =>
     await open('#lesson=figure-8&step=70');
     const link = page.locator('.rules li', { hasText: 'Leaders 4' }).getByRole('link');
     const [rules] = await Promise.all([page.waitForEvent('popup'), link.click()]);
-    expect(await rules.textContent(':target')).toMatch(/^Lead4.*src\/core\/raft\/commit\.ts$/);
+    expect(await rules.textContent(':target')).toMatch(
+      /^Lead4.*src\/core\/engine\/raft\/commit\.ts$/,
+    );
     for (const rule of Object.keys(EN.rules)) {
       const id = rule.startsWith('§') ? 'divergences' : rule;
       expect(await rules.locator(`#${id}`).count(), rule).toBe(1);

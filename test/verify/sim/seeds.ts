@@ -81,7 +81,13 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seed: 5001,
     why: 'a leader that was stopped for a while wakes up and reads under a lease that its clock did not see end',
     broken: 'A-26',
-    undo: [{ file: 'src/core/raft/extensions/quiet-ticks.ts', find: 'core.tick += missed;', replace: '' }],
+    undo: [
+      {
+        file: 'src/core/engine/raft/extensions/quiet-ticks.ts',
+        find: 'core.tick += missed;',
+        replace: '',
+      },
+    ],
     plan: {
       ...PLAN,
       durationMs: 3000,
@@ -103,7 +109,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-46',
     undo: [
       {
-        file: 'src/core/raft/election.ts',
+        file: 'src/core/engine/raft/election.ts',
         find: 'if (!core.isVoter && !isVoter(core.log.committedConfig, core.id)) return false;',
         replace: 'if (!core.isVoter) return false;',
       },
@@ -135,7 +141,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-47',
     undo: [
       {
-        file: 'src/core/raft/replication.ts',
+        file: 'src/core/engine/raft/replication.ts',
         find: 'if (isCompactedAway(core, progress)) progress.becomeProbe(progress.matchIndex + 1);',
         replace: '',
       },
@@ -168,7 +174,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'spec',
     undo: [
       {
-        file: 'src/core/raft/election.ts',
+        file: 'src/core/engine/raft/election.ts',
         find: 'if (isStalePreVote(core, m)) return;',
         replace: '',
       },
@@ -198,7 +204,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-53',
     undo: [
       {
-        file: 'src/core/storage/log/recovery.ts',
+        file: 'src/core/engine/storage/log/recovery.ts',
         find: 'unused = next;',
         replace: 'await this.#discardUnused(next);',
       },
@@ -228,12 +234,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'traffic',
     undo: [
       {
-        file: 'src/core/raft/snapshot.ts',
+        file: 'src/core/engine/raft/snapshot.ts',
         find: 'if (isAsked && chunk.offset !== 0) return;',
         replace: '',
       },
       {
-        file: 'src/core/raft/snapshot.ts',
+        file: 'src/core/engine/raft/snapshot.ts',
         find: 'if (m.next === transfer.offset) return;',
         replace: '',
       },
@@ -269,7 +275,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-26',
     undo: [
       {
-        file: 'src/core/raft/raft.ts',
+        file: 'src/core/engine/raft/raft.ts',
         find: 'return isBoundByLease(core) ? undefined : campaign(core);',
         replace: 'return campaign(core);',
       },
@@ -325,7 +331,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-53',
     undo: [
       {
-        file: 'src/core/storage/open.ts',
+        file: 'src/core/engine/storage/open.ts',
         find: 'stored?.begun === true && isWhole',
         replace: 'stored !== null && isWhole',
       },
@@ -397,7 +403,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-28',
     undo: [
       {
-        file: 'src/core/storage/log/wal.ts',
+        file: 'src/core/engine/storage/log/wal.ts',
         find: 'const held = batch.snapshot === null ? 0 : this.#shape!.countHeld(batch.entries);',
         replace: 'const held = 0;',
       },
@@ -432,7 +438,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-53',
     undo: [
       {
-        file: 'src/core/storage/log/recovery.ts',
+        file: 'src/core/engine/storage/log/recovery.ts',
         find: 'await writeAndSync(segment.file, from, bytes);',
         replace: 'await segment.file.sync();',
       },
@@ -465,7 +471,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-26',
     undo: [
       {
-        file: 'src/core/raft/extensions/lease.ts',
+        file: 'src/core/engine/raft/extensions/lease.ts',
         find: 'Math.min(electionTicks, (promise.patienceMs ?? 0) / tickMs)',
         replace: 'electionTicks',
       },
@@ -590,7 +596,13 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seed: 798365971,
     why: "reads waited for the term's first commit, and a write that ended after a pause released them under the old lease",
     broken: 'A-26',
-    undo: [{ file: 'src/core/raft/extensions/read-index.ts', find: ' && !hasWaited', replace: '' }],
+    undo: [
+      {
+        file: 'src/core/engine/raft/extensions/read-index.ts',
+        find: ' && !hasWaited',
+        replace: '',
+      },
+    ],
     plan: { theme: 'lease', leaseReads: true, durationMs: 2000, nodes: 3 },
   },
   {

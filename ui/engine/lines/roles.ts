@@ -1,6 +1,6 @@
 // The role that a value such as `L`, `StateLeader` or `Role.FOLLOWER` names.
 
-import type { RoleName } from '../../../src/core/raft/report.ts';
+import type { RoleName } from '../../../src/core/engine/raft/report.ts';
 
 /** Whole words, so that `learner`, `loading` and `not_leader` do not lead. */
 const ROLES: readonly (readonly [RegExp, RoleName | 'down'])[] = [

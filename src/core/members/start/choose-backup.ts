@@ -1,7 +1,7 @@
 // Chooses the backup that empty members restore, from a location that several clusters may share (docs/adr/0035).
 // Lineages order the clusters. Time orders only the backups without a lineage; otherwise it can only cause a wait.
 
-import { majority } from '../../raft/quorum.ts';
+import { majority } from '../../engine/raft/quorum.ts';
 import { hasOpenContest, isIdleSinceRestore } from '../contest.ts';
 import { historyOf, type OfHistory } from '../histories.ts';
 import {

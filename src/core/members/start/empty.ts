@@ -2,8 +2,8 @@
 // only when every initial member is empty. A majority is not enough: two wiped members would start a second history
 // while the third, which holds the data, is down.
 
-import type { NodeId } from '../../raft/types.ts';
-import type { Introduction, KnownMember } from '../../wire/introduction.ts';
+import type { NodeId } from '../../engine/raft/types.ts';
+import type { Introduction, KnownMember } from '../../engine/wire/introduction.ts';
 import { idsOf, isListedBy } from '../context.ts';
 import { emptyNodeStatusOf, IMPORT, type RestoreStatus } from '../empty-node-status.ts';
 import type { BackupLookup, MembersSettings } from '../io.ts';

@@ -1,7 +1,7 @@
 // Each situation of a starting member, and the safety rules over all combinations of an empty node's facts.
 
 import { expect, test } from 'vitest';
-import type { Introduction } from '../../wire/introduction.ts';
+import type { Introduction } from '../../engine/wire/introduction.ts';
 import { encodeEmptyNodeStatus, IMPORT } from '../empty-node-status.ts';
 import type { BackupLookup } from '../io.ts';
 import type { LineageRecord } from '../lineage.ts';

@@ -2,8 +2,8 @@
 // cases, and docs/operate/startup.md the common ones. replica/start.ts executes the plans that need a closed data directory, and the
 // members' core those that need a running replica. Both ask again whenever a fact changes.
 
-import { unreachable } from '../../raft/assert.ts';
-import type { Introduction } from '../../wire/introduction.ts';
+import { unreachable } from '../../engine/raft/assert.ts';
+import type { Introduction } from '../../engine/wire/introduction.ts';
 import type { LineageRecord } from '../lineage.ts';
 import type { WaitReason } from '../notices.ts';
 import { type EmptyFacts, type EmptyPeers, planForEmpty } from './empty.ts';

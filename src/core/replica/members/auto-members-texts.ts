@@ -3,9 +3,9 @@
 import { type Explanation, explain } from '../../base/advice/advice.ts';
 import type { Wording } from '../../base/advice/wording.ts';
 import type { LogLevel } from '../../base/log.ts';
+import { unreachable } from '../../engine/raft/assert.ts';
+import type { NodeId } from '../../engine/raft/types.ts';
 import type { DeclaredNotice, DeclaredWait, Mismatch } from '../../members/notices.ts';
-import { unreachable } from '../../raft/assert.ts';
-import type { NodeId } from '../../raft/types.ts';
 
 type NameOf = (id: NodeId) => string;
 

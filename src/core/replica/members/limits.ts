@@ -1,9 +1,13 @@
 // Limits of the membership. Each handshake carries all members, so the log must accept none that a handshake can't.
 
 import { invalid } from '../../base/check-options.ts';
+import type { NodeId } from '../../engine/raft/types.ts';
+import {
+  ADDRESS_BYTES_MAX,
+  isAddressTooLong,
+  membersThatFit,
+} from '../../engine/wire/introduction.ts';
 import { knownMembers, type MembershipVersion } from '../../members/address-book.ts';
-import type { NodeId } from '../../raft/types.ts';
-import { ADDRESS_BYTES_MAX, isAddressTooLong, membersThatFit } from '../../wire/introduction.ts';
 
 /** Throws INVALID_OPTION. The form of an address is left to the transport. */
 export function checkAddress(id: NodeId, address: unknown): void {

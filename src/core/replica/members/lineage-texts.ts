@@ -4,10 +4,10 @@ import { type Explanation, explain } from '../../base/advice/advice.ts';
 import { DIVERGED_ADVICE } from '../../base/advice/stored-data.ts';
 import type { Wording } from '../../base/advice/wording.ts';
 import { escapeControls } from '../../base/escape.ts';
+import { unreachable } from '../../engine/raft/assert.ts';
+import type { NodeId } from '../../engine/raft/types.ts';
 import type { LineageRecord } from '../../members/lineage.ts';
 import type { Alarm } from '../../members/notices.ts';
-import { unreachable } from '../../raft/assert.ts';
-import type { NodeId } from '../../raft/types.ts';
 
 export function explainSuperseded(
   prefix: string,

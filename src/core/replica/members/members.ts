@@ -5,6 +5,8 @@ import type { Signal } from '../../base/abort.ts';
 import { checkId, checkNames, invalid } from '../../base/check-options.ts';
 import { type Clock, pause } from '../../base/clock.ts';
 import { type ErrorCode, KontikiError } from '../../base/errors.ts';
+import { isMember } from '../../engine/raft/quorum.ts';
+import { type Configuration, NO_NODE, type NodeId } from '../../engine/raft/types.ts';
 import {
   listsReplica,
   type MemberRecord,
@@ -13,8 +15,6 @@ import {
 } from '../../members/address-book.ts';
 import type { Declarations } from '../../members/declarations.ts';
 import { costsQuorum } from '../../members/removal-check.ts';
-import { isMember } from '../../raft/quorum.ts';
-import { type Configuration, NO_NODE, type NodeId } from '../../raft/types.ts';
 
 export interface MemberInfo {
   readonly id: NodeId;

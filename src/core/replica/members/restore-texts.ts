@@ -3,12 +3,12 @@
 import { type Advice, type Explanation, explain } from '../../base/advice/advice.ts';
 import type { Wording } from '../../base/advice/wording.ts';
 import { escapeControls } from '../../base/escape.ts';
+import { unreachable } from '../../engine/raft/assert.ts';
 import { IMPORT } from '../../members/empty-node-status.ts';
 import { historyOf } from '../../members/histories.ts';
 import type { Lineage } from '../../members/lineage.ts';
 import type { RestoreWait } from '../../members/notices.ts';
 import type { NoChoice, StoredBackup } from '../../members/start/choose-backup.ts';
-import { unreachable } from '../../raft/assert.ts';
 
 export function explainRestoreWait(wait: RestoreWait, words: Wording): Explanation {
   const { nameOf, refuseEmpty } = words;

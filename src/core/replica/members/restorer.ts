@@ -4,6 +4,9 @@
 import { adviceIn } from '../../base/advice/advice.ts';
 import { messageOf } from '../../base/errors.ts';
 import { Pace } from '../../base/pace.ts';
+import { StandingError, startError } from '../../engine/driver/errors.ts';
+import type { SnapshotMeta } from '../../engine/raft/types.ts';
+import type { LogStore, SnapshotWriter } from '../../engine/storage/log-store.ts';
 import { IMPORT } from '../../members/empty-node-status.ts';
 import type { BackupLookup, Effect, Input } from '../../members/io.ts';
 import {
@@ -11,10 +14,7 @@ import {
   type DeclaredCluster,
   type StoredBackup,
 } from '../../members/start/choose-backup.ts';
-import type { SnapshotMeta } from '../../raft/types.ts';
-import type { LogStore, SnapshotWriter } from '../../storage/log-store.ts';
 import type { VerifiedBackup } from '../backup-location.ts';
-import { StandingError, startError } from '../driver/errors.ts';
 import type { MembershipParts } from './core-host.ts';
 import { explainRestoredBefore } from './restore-texts.ts';
 

@@ -1,10 +1,10 @@
 // Reads the configurations, with their address books, from a node's log and state machine.
 
+import { CONFIG_DATA } from '../../engine/driver/apply/apply-batch.ts';
+import type { Machine } from '../../engine/driver/machine.ts';
+import { NO_DATA } from '../../engine/raft/types.ts';
+import type { LogStore } from '../../engine/storage/log-store.ts';
 import type { ConfigEntry } from '../../members/address-book.ts';
-import { NO_DATA } from '../../raft/types.ts';
-import type { LogStore } from '../../storage/log-store.ts';
-import { CONFIG_DATA } from '../driver/apply/apply-batch.ts';
-import type { Machine } from '../driver/machine.ts';
 
 /** The stored configurations, oldest first: the one at the log's snapshot, then those in later entries. */
 export function configsIn(store: LogStore, machine: Pick<Machine, 'bookkeeping'>): ConfigEntry[] {

@@ -3,9 +3,9 @@
 import { type Advice, type Explanation, explain } from '../../base/advice/advice.ts';
 import type { Wording } from '../../base/advice/wording.ts';
 import type { LogLevel } from '../../base/log.ts';
+import { unreachable } from '../../engine/raft/assert.ts';
+import type { NodeId } from '../../engine/raft/types.ts';
 import type { Notice, SplitBrainNotice } from '../../members/notices.ts';
-import { unreachable } from '../../raft/assert.ts';
-import type { NodeId } from '../../raft/types.ts';
 import { declaredText } from './auto-members-texts.ts';
 import { describeClusters, explainAlarm } from './lineage-texts.ts';
 import { describeBackup } from './restore-texts.ts';

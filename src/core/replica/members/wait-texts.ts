@@ -2,8 +2,8 @@
 
 import { type Advice, type Explanation, explain } from '../../base/advice/advice.ts';
 import type { Wording } from '../../base/advice/wording.ts';
+import type { NodeId } from '../../engine/raft/types.ts';
 import type { SilentPeer, WaitReason } from '../../members/notices.ts';
-import type { NodeId } from '../../raft/types.ts';
 import { explainUnlisted } from './auto-members-texts.ts';
 import { explainAlarm, explainSuperseded } from './lineage-texts.ts';
 import { explainRestoreWait } from './restore-texts.ts';

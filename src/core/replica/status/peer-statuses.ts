@@ -12,9 +12,9 @@ import type {
   StatusScope,
 } from '../../base/member-status.ts';
 import { VERSION } from '../../base/version.ts';
-import type { Message } from '../../raft/messages.ts';
-import { NO_NODE, type NodeId } from '../../raft/types.ts';
-import type { PeerLink, Transport } from '../../transport/transport.ts';
+import type { Message } from '../../engine/raft/messages.ts';
+import { NO_NODE, type NodeId } from '../../engine/raft/types.ts';
+import type { PeerLink, Transport } from '../../engine/wire/transport.ts';
 import type { NodeReport } from '../replica.ts';
 import { Piggyback } from './piggyback.ts';
 import { ProgressCheck } from './progress-check.ts';

@@ -2,8 +2,8 @@
 // answers. They then share a write, and wake no peer by themselves.
 
 import type { Clock, Timer } from '../../base/clock.ts';
-import type { Message } from '../../raft/messages.ts';
-import type { Transport } from '../../transport/transport.ts';
+import type { Message } from '../../engine/raft/messages.ts';
+import type { Transport } from '../../engine/wire/transport.ts';
 
 /** Longer than the default heartbeat interval of nodes and instances. After this long, the messages are sent alone. */
 const HOLD_MS = 300;

@@ -15,8 +15,8 @@ import type {
   ReceivedStatus,
   StatementCost,
 } from '../../base/member-status.ts';
-import type { ForwardProposals, Message } from '../../raft/messages.ts';
-import type { NodeId } from '../../raft/types.ts';
+import type { ForwardProposals, Message } from '../../engine/raft/messages.ts';
+import type { NodeId } from '../../engine/raft/types.ts';
 
 /** `all` also asks for the statuses that the peer has received. */
 export type StatusMessage =

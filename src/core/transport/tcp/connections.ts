@@ -1,8 +1,8 @@
 // The interface between the links and their sockets: the part of `node:net` that they use. The operating system
 // (sockets.ts), TLS (secure.ts) and the simulator implement it.
 
-import type { NodeId } from '../../raft/types.ts';
-import type { HelloPurpose } from '../../wire/handshake.ts';
+import type { NodeId } from '../../engine/raft/types.ts';
+import type { HelloPurpose } from '../../engine/wire/handshake.ts';
 
 export interface SocketError extends Error {
   readonly code?: string | undefined;

@@ -1,12 +1,12 @@
 // Probes an address: both sides exchange hellos, and the connection is closed. A new node uses this to learn whether a
 // cluster exists, and a leader to learn which node listens at an address that an operator gave.
 
-import { NO_NODE } from '../../raft/types.ts';
-import { WireError } from '../../wire/bytes.ts';
-import { decodeHello, encodeHello } from '../../wire/handshake.ts';
-import { FORMATS_MIN } from '../../wire/message.ts';
+import { NO_NODE } from '../../engine/raft/types.ts';
+import { WireError } from '../../engine/wire/bytes.ts';
+import { decodeHello, encodeHello } from '../../engine/wire/handshake.ts';
+import { FORMATS_MIN } from '../../engine/wire/message.ts';
+import type { Answer } from '../../engine/wire/transport.ts';
 import { parseAddress } from '../address.ts';
-import type { Answer } from '../transport.ts';
 import type { Socket, SocketError } from './connections.ts';
 import { HelloReader, hello, isOtherCluster, problemOf } from './handshake.ts';
 import type { LinkHost } from './host.ts';

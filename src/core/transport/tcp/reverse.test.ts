@@ -10,9 +10,9 @@ import {
   RawEnd,
   RawServer,
 } from '../../../../test/core/conformance/transport-tools.ts';
+import { decodeHello } from '../../engine/wire/handshake.ts';
+import type { Introduction } from '../../engine/wire/introduction.ts';
 import { parseSecrets } from '../../tls/secrets.ts';
-import { decodeHello } from '../../wire/handshake.ts';
-import type { Introduction } from '../../wire/introduction.ts';
 import { parseAddress } from '../address.ts';
 import { TCP_LIMITS } from './host.ts';
 import { secretSockets } from './secure.ts';

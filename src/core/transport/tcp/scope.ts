@@ -1,8 +1,8 @@
 // The peer scope: a name for one deployment. A copy of the volumes and credentials has the original's cluster id,
 // replica ids and secret, so only a setting can tell the two apart (docs/reference/tls.md).
 
-import type { Hello } from '../../wire/handshake.ts';
-import type { Introduction } from '../../wire/introduction.ts';
+import type { Hello } from '../../engine/wire/handshake.ts';
+import type { Introduction } from '../../engine/wire/introduction.ts';
 import type { Self } from './handshake.ts';
 
 /** The reason why nothing from this peer may be used, or null. Both sides of a connection reach the same verdict. */

@@ -8,9 +8,9 @@ import {
   command,
   heartbeat,
 } from '../../../../test/core/conformance/transport-messages.ts';
-import type { Message } from '../../raft/messages.ts';
-import { FrameSplitter } from '../../wire/frame.ts';
-import { decodeMessages, WIRE_VERSION } from '../../wire/message.ts';
+import type { Message } from '../../engine/raft/messages.ts';
+import { FrameSplitter } from '../../engine/wire/frame.ts';
+import { decodeMessages, WIRE_VERSION } from '../../engine/wire/message.ts';
 import { SendBuffer } from './send-buffer.ts';
 
 /** Like Node's: a write is copied at once, or its bytes are held until take(). */

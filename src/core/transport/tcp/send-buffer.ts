@@ -4,10 +4,10 @@
 //
 // A buffer may be reused as soon as `writableLength` is 0: the kernel (or TLS) has copied it by then.
 
-import type { Message } from '../../raft/messages.ts';
-import { ByteWriter, WireError } from '../../wire/bytes.ts';
-import { beginFrame, endFrame } from '../../wire/frame.ts';
-import { encodeMessages, WIRE_VERSION } from '../../wire/message.ts';
+import type { Message } from '../../engine/raft/messages.ts';
+import { ByteWriter, WireError } from '../../engine/wire/bytes.ts';
+import { beginFrame, endFrame } from '../../engine/wire/frame.ts';
+import { encodeMessages, WIRE_VERSION } from '../../engine/wire/message.ts';
 import { messageBytes } from '../message-size.ts';
 import type { Socket } from './connections.ts';
 

@@ -9,10 +9,10 @@
 
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { NO_NODE } from '../../raft/types.ts';
+import { NO_NODE } from '../../engine/raft/types.ts';
+import { encodeHello, HELLO_BYTES } from '../../engine/wire/handshake.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../engine/wire/message.ts';
 import { isProof, PRIVATE_SECRETS_MAX, PROOF_BYTES, proofOf } from '../../tls/private-secret.ts';
-import { encodeHello, HELLO_BYTES } from '../../wire/handshake.ts';
-import { FORMATS_MIN, WIRE_VERSION } from '../../wire/message.ts';
 
 const CHALLENGE = Buffer.from('KTKPROOF');
 const NONCE_BYTES = HELLO_BYTES - CHALLENGE.length;

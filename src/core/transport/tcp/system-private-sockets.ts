@@ -4,12 +4,12 @@
 
 import { EventEmitter } from 'node:events';
 import net from 'node:net';
+import { WireError } from '../../engine/wire/bytes.ts';
+import { HELLO_BYTES, helloBytes, newestVersionIn } from '../../engine/wire/handshake.ts';
+import type { Introduction } from '../../engine/wire/introduction.ts';
+import { FORMATS_MIN } from '../../engine/wire/message.ts';
 import { keepPrivateSecrets } from '../../tls/private-secret.ts';
 import { TlsRefusal } from '../../tls/problems.ts';
-import { WireError } from '../../wire/bytes.ts';
-import { HELLO_BYTES, helloBytes, newestVersionIn } from '../../wire/handshake.ts';
-import type { Introduction } from '../../wire/introduction.ts';
-import { FORMATS_MIN } from '../../wire/message.ts';
 import { isClientAddress, isLoopback, parseAddress } from '../address.ts';
 import type { Connections, DialTarget, Socket } from './connections.ts';
 import { TOO_OLD } from './handshake.ts';

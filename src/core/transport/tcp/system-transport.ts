@@ -1,7 +1,7 @@
 // Peer links on the operating system's sockets, name resolution and timers.
 
 import { isIP } from 'node:net';
-import type { LinkClock } from '../transport.ts';
+import type { LinkClock } from '../../engine/wire/transport.ts';
 import { Aliases } from './aliases.ts';
 import type { Connections } from './connections.ts';
 import { plainSockets } from './sockets.ts';

@@ -19,11 +19,11 @@ import {
   RawEnd,
   RawServer,
 } from '../../../../test/core/conformance/transport-tools.ts';
-import { ByteWriter } from '../../wire/bytes.ts';
-import { FRAME_HEADER_BYTES } from '../../wire/frame.ts';
-import { decodeHello, HELLO_BYTES } from '../../wire/handshake.ts';
-import { encodeMessages, FORMATS_MIN, WIRE_VERSION } from '../../wire/message.ts';
-import type { Transport } from '../transport.ts';
+import { ByteWriter } from '../../engine/wire/bytes.ts';
+import { FRAME_HEADER_BYTES } from '../../engine/wire/frame.ts';
+import { decodeHello, HELLO_BYTES } from '../../engine/wire/handshake.ts';
+import { encodeMessages, FORMATS_MIN, WIRE_VERSION } from '../../engine/wire/message.ts';
+import type { Transport } from '../../engine/wire/transport.ts';
 import { TCP_LIMITS } from './host.ts';
 import { plainSockets } from './sockets.ts';
 import { type TcpOptions, TcpTransport } from './system-transport.ts';

@@ -4,7 +4,7 @@
 //
 // A key's index entry names its lease. The ATTACHED table maps a lease back to its keys.
 
-import { assert } from '../../../core/raft/assert.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import { type Backend, Table, type View } from '../backend/backend.ts';
 import { EMPTY, prefixEnd, RecordReader, RecordWriter } from '../bytes.ts';

@@ -6,7 +6,7 @@
 // of many keys in commands/removal-jobs.ts; transactions are in commands/txn.ts, leases in lease-table.ts, the removal
 // of old versions in sweep.ts, hashing in hash.ts.
 
-import { assert } from '../../../core/raft/assert.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { CompactionRequest, PutRequest } from '../../api/kv.ts';
 import type { PutResult } from '../../api/results.ts';

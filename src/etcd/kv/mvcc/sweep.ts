@@ -5,7 +5,7 @@
 // is superseded. A tombstone below C is itself not needed. The tombstone of revision C stays until
 // the next compaction, because C can still be watched from; so the next sweep begins at C again.
 
-import { assert } from '../../../core/raft/assert.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
 import { readKey } from '../../api/stored-key-value.ts';
 import { Table } from '../backend/backend.ts';
 import { copyOf } from '../bytes.ts';

@@ -11,7 +11,7 @@
 // Watchers never block the store. A slow watcher catches up from the history, and delivery to very many watchers is
 // spread over several turns. The owner drives both by calling step().
 
-import { assert } from '../../../core/raft/assert.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
 import { compareBytes } from '../bytes.ts';
 import { type Job, type JobPosition, runSlice } from '../job.ts';
 import type { KvMachine } from '../kv-machine.ts';

@@ -1,6 +1,6 @@
 // One watch: the changes it asks for, and those that wait until its consumer takes them.
 
-import { assert } from '../../../core/raft/assert.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
 import type { Change } from '../mvcc/changes.ts';
 import type { HeldShares, Share, TakenChanges, WatchedRevision } from './shared-events.ts';
 

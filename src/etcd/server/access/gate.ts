@@ -1,7 +1,7 @@
 // Filters each log command before the store applies it: checks permissions and alarms, and applies auth and alarm
 // commands. Permissions are checked again at apply time because the member that took the call may have been behind.
 
-import { assert } from '../../../core/raft/assert.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
 import type { ErrorStatus } from '../../api/errors.ts';
 import { AlarmAction } from '../../api/maintenance.ts';
 import { decodeAlarmRequest } from '../../api/maintenance-codec.ts';

@@ -22,7 +22,7 @@ import {
   LostLogError,
   MixedHistoriesError,
   NotRepairedError,
-} from '../../../core/replica/driver/errors.ts';
+} from '../../../core/engine/driver/errors.ts';
 import { OUTVOTED_ADVICE, OutvotedError } from '../corruption/quarantine.ts';
 
 /** Whether the server failed while it started, or while it ran. */

@@ -4,6 +4,7 @@
 import { hexOf } from '../../../core/base/bytes.ts';
 import { makeDirectory, renameDurably } from '../../../core/base/durable-files.ts';
 import { join } from '../../../core/base/path.ts';
+import { CONFIG_DATA } from '../../../core/engine/driver/apply/apply-batch.ts';
 import { EMPTY_CONFIG, encodeAddressBook } from '../../../core/members/address-book.ts';
 import { bootstrapFormats } from '../../../core/members/formats.ts';
 import {
@@ -11,7 +12,6 @@ import {
   boundedPredecessors,
   type Predecessor,
 } from '../../../core/members/lineage.ts';
-import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
 import type { Backend } from '../../kv/backend/backend.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';

@@ -3,7 +3,7 @@
 
 import { adviceText, type PlainAdvice } from '../../../core/base/advice/advice.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { Driver } from '../../../core/replica/driver/driver.ts';
+import type { Driver } from '../../../core/engine/driver/driver.ts';
 import { encodeOutvoted, type Outvoted, type OutvotedFile } from './outvoted-file.ts';
 
 export const OUTVOTED_ADVICE: readonly PlainAdvice[] = [

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { bytes, entry, voters } from '../../../../test/support/core-cluster.ts';
 import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
-import type { Driver } from '../../../core/replica/driver/driver.ts';
+import type { Driver } from '../../../core/engine/driver/driver.ts';
 import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { CommandTag } from '../../kv/commands/command-tag.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';

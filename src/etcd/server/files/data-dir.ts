@@ -3,7 +3,7 @@
 import { withAdvice } from '../../../core/base/advice/advice.ts';
 import type { Host } from '../../../core/base/host.ts';
 import { join } from '../../../core/base/path.ts';
-import type { PersistentState } from '../../../core/raft/types.ts';
+import type { PersistentState } from '../../../core/engine/raft/types.ts';
 import { ConfigError } from '../config/config.ts';
 
 /** A restored log begins after the index of a bootstrap entry, so a member that comes later is sent the state. */

@@ -1,7 +1,7 @@
 // Metrics in Prometheus' text format, under the names that etcd's dashboards and alerts read.
 
+import type { DriverReport } from '../../../core/engine/driver/driver-types.ts';
 import { differs } from '../../../core/members/auto-members.ts';
-import type { DriverReport } from '../../../core/replica/driver/driver-types.ts';
 import { HEALTH_METRIC, levelsOf } from '../../../shared/health/metric.ts';
 import { type Labels, MetricsText } from '../../../shared/health/metrics-text.ts';
 import type { Verdict } from '../../../shared/health/report.ts';

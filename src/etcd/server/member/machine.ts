@@ -2,12 +2,12 @@
 // Store commands are passed on to the store through the Gate.
 
 import type { Stopwatch } from '../../../core/base/stopwatch.ts';
-import type { Entry, LogId } from '../../../core/raft/types.ts';
 import type {
   AwaitedResults,
   BookkeepingChanges,
   Machine,
-} from '../../../core/replica/driver/machine.ts';
+} from '../../../core/engine/driver/machine.ts';
+import type { Entry, LogId } from '../../../core/engine/raft/types.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 
 import { Gate } from '../access/gate.ts';

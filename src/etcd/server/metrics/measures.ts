@@ -3,7 +3,7 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import type { Host } from '../../../core/base/host.ts';
 import type { Stopwatch } from '../../../core/base/stopwatch.ts';
-import type { DriverReport } from '../../../core/replica/driver/driver-types.ts';
+import type { DriverReport } from '../../../core/engine/driver/driver-types.ts';
 import { methods } from '../../api/methods.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import type { ServerConfig } from '../config/config.ts';

@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
-import { isRemoval } from '../../../core/replica/driver/errors.ts';
+import { isRemoval } from '../../../core/engine/driver/errors.ts';
 import { handOver } from '../../../core/replica/hand-over.ts';
 import type { ClusterMonitor } from '../../../shared/health/monitor.ts';
 import { checkRootPasswordFile } from '../access/root-password.ts';

@@ -2,7 +2,7 @@
 // restart would look like a new declaration of its old list.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import { isRemoval } from '../../../core/replica/driver/errors.ts';
+import { isRemoval } from '../../../core/engine/driver/errors.ts';
 import { ConfigError } from '../config/config.ts';
 import type { OpenOptions } from '../startup/start.ts';
 import type { RunningServer } from './running-server.ts';

@@ -2,7 +2,7 @@
 // member has applied all that was committed when they came, unless they are serializable.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { ReadSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ReadSink } from '../../../core/engine/driver/driver-types.ts';
 import { EtcdError, etcdErrors } from '../../api/errors.ts';
 import type { CompactionRequest, RangeRequest, TxnRequest } from '../../api/kv.ts';
 import {

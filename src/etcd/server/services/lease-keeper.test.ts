@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { apply } from '../../../../test/support/kv-commands.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
 import { encodeLeaseGrantRequest } from '../../api/lease-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
 import { MemoryBackend } from '../../kv/backend/memory.ts';

@@ -1,7 +1,7 @@
 // The Maintenance service: status, leadership transfer, defragmentation and store hashes.
 
 import { messageOf } from '../../../core/base/errors.ts';
-import { diskProblemOf } from '../../../core/replica/driver/errors.ts';
+import { diskProblemOf } from '../../../core/engine/driver/errors.ts';
 import type { ClusterMonitor } from '../../../shared/health/monitor.ts';
 import { Code, etcdErrors } from '../../api/errors.ts';
 import type {

@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, test } from 'vitest';
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
 import { type RenewalSink, Renewals } from './renewals.ts';
 
 const ID_BYTES = 8;

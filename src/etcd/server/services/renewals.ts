@@ -2,7 +2,7 @@
 // entries are applied in one go. Renewals that arrive meanwhile go into the next entry.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
 import { encodeRenewal, type RenewResult } from '../../kv/commands/lease-commands.ts';
 import type { Member } from '../member/member.ts';
 

@@ -1,7 +1,7 @@
 // Exactly-once writes. A write whose metadata names a session is deduplicated, however often it is retried. All other
 // writes, including those of etcd's clients, are proposed as they are.
 
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
 import { type ErrorStatus, EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { SESSION_METADATA } from '../../api/store.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';

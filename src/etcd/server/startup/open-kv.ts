@@ -2,9 +2,9 @@
 // from a snapshot sent by the leader (docs/adr/0020). If neither is possible, it is left for the operator.
 
 import { messageOf } from '../../../core/base/errors.ts';
-import type { NodeId, PersistentState, SnapshotMeta } from '../../../core/raft/types.ts';
-import { diskProblemOf } from '../../../core/replica/driver/errors.ts';
-import { hasOtherVoters } from '../../../core/replica/driver/recovery.ts';
+import { diskProblemOf } from '../../../core/engine/driver/errors.ts';
+import { hasOtherVoters } from '../../../core/engine/driver/recovery.ts';
+import type { NodeId, PersistentState, SnapshotMeta } from '../../../core/engine/raft/types.ts';
 import { Table, type View } from '../../kv/backend/backend.ts';
 import { EMPTY } from '../../kv/bytes.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';

@@ -3,10 +3,10 @@
 
 import { escapeControls } from '../../../core/base/escape.ts';
 import { join } from '../../../core/base/path.ts';
+import { startError } from '../../../core/engine/driver/errors.ts';
 import { clusterIn, type MembershipVersion } from '../../../core/members/address-book.ts';
 import { readBriefly } from '../../../core/replica/backup-location.ts';
 import { givenCluster } from '../../../core/replica/directory-storage.ts';
-import { startError } from '../../../core/replica/driver/errors.ts';
 import type { PeerAddress } from '../../../core/replica/kinds.ts';
 import type { NamedLoss as MemberLoss } from '../../../core/replica/loss-report.ts';
 import {

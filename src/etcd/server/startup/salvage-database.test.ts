@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { testDirectory } from '../../../../test/support/directories.ts';
-import { STATE_MARK, stateMarkData } from '../../../core/replica/driver/apply/state-mark.ts';
+import { STATE_MARK, stateMarkData } from '../../../core/engine/driver/apply/state-mark.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { systemDatabaseHost } from '../../kv/lmdb/system-host.ts';

@@ -3,11 +3,11 @@
 import { renameDurably } from '../../../core/base/durable-files.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { join } from '../../../core/base/path.ts';
+import { replayEntries } from '../../../core/engine/driver/apply/rebuild.ts';
+import { stateMarkOf } from '../../../core/engine/driver/apply/state-mark.ts';
+import { diskProblemOf } from '../../../core/engine/driver/errors.ts';
+import type { Entry, SnapshotMeta } from '../../../core/engine/raft/types.ts';
 import type { Evidence } from '../../../core/members/fork.ts';
-import type { Entry, SnapshotMeta } from '../../../core/raft/types.ts';
-import { replayEntries } from '../../../core/replica/driver/apply/rebuild.ts';
-import { stateMarkOf } from '../../../core/replica/driver/apply/state-mark.ts';
-import { diskProblemOf } from '../../../core/replica/driver/errors.ts';
 import { storedBook } from '../../../core/replica/members/stored-configs.ts';
 import type {
   DatabaseState,

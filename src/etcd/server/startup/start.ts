@@ -4,7 +4,7 @@ import { type Clock, randomId } from '../../../core/base/clock.ts';
 import { hasCode } from '../../../core/base/files.ts';
 import type { LogLevel } from '../../../core/base/log.ts';
 import { join } from '../../../core/base/path.ts';
-import { startError } from '../../../core/replica/driver/errors.ts';
+import { startError } from '../../../core/engine/driver/errors.ts';
 import type { RepairLinks, RepairParts } from '../../../core/replica/repair.ts';
 import { LOCK_WAIT_MS } from '../../../core/replica/settings.ts';
 import { type MemberIds, startMember } from '../../../core/replica/start.ts';

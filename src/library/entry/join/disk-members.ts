@@ -3,10 +3,10 @@
 
 import { isIP } from 'node:net';
 import { invalid } from '../../../core/base/check-options.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import { crc32c } from '../../../core/engine/wire/crc32c.ts';
 import { DECLARED_MAX } from '../../../core/members/declarations.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
 import { parseAddress } from '../../../core/transport/address.ts';
-import { crc32c } from '../../../core/wire/crc32c.ts';
 import type { AnyJoinOptions } from './options.ts';
 import { addressOf, entriesOf, isDirectory, PORT } from './peers.ts';
 

@@ -1,7 +1,7 @@
 // The settings of createNode() that stand for a plan of joinCluster({ dataDir }), without I/O.
 
 import { LIBRARY_WORDING, type Wording } from '../../../core/base/advice/wording.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { NamedMembers } from '../../node/open/open-node.ts';
 import { type DiskMembers, idOfName, memberAt } from './disk-members.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NO_NODE } from '../../../core/raft/types.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
 import type { Report } from './decision.ts';
 import { Answered, decide } from './decision.ts';
 

@@ -1,7 +1,7 @@
 // The pure function that decides which state is kept when the states of instances differ (docs/adr/0039).
 
-import { assert } from '../../../core/raft/assert.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Fingerprint } from './fingerprint.ts';
 import { differenceOf } from './fingerprint.ts';
 

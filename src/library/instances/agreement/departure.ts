@@ -1,9 +1,9 @@
 // How an instance hands its state over during a graceful shutdown. The instance answers no command after its last
 // round, and stays until a remaining member has the state that this round has kept.
 
-import { assert } from '../../../core/raft/assert.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
-import { NO_NODE } from '../../../core/raft/types.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
 import type { AgreementHost } from './host.ts';
 import { peersOf } from './host.ts';
 import type { Replacement } from './replacement.ts';

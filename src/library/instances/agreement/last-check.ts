@@ -2,9 +2,9 @@
 // would miss some reads of a wrong state, because a standby takes no part in them, and localRead() works even on an
 // outvoted state.
 
-import { assert } from '../../../core/raft/assert.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import { NO_NODE } from '../../../core/raft/types.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
 import type { CapturedState } from '../state/checkpoints.ts';
 import type { Fingerprint } from './fingerprint.ts';
 import { differenceOf } from './fingerprint.ts';

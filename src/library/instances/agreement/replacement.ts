@@ -1,8 +1,8 @@
 // Replaces a member's outvoted state by the leader's. If the state has answered callers, it is first set aside in the
 // store, and its loss is recorded in the log.
 
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import { NO_NODE } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
 import type { AsideOutcome } from '../state/checkpoints.ts';
 import type { AgreementHost, SendCommand } from './host.ts';
 import type { StateRecord } from './state-record.ts';

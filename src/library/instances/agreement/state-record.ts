@@ -5,7 +5,7 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import { tookEffect } from '../../node/formats/reply.ts';
 import { mix } from '../../node/interfaces/state-scanner.ts';
 import type { AgreementRecord } from '../../node/tables/node-tables.ts';

@@ -1,9 +1,9 @@
 // The replicated table of the rounds in which instances compare their states. Commands and table are stored as JSON, so
 // property names are a format.
 
-import { unreachable } from '../../../core/raft/assert.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import { NO_NODE } from '../../../core/raft/types.ts';
+import { unreachable } from '../../../core/engine/raft/assert.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
 import type { Decision, Report } from './decision.ts';
 import { decide, differenceFrom, wasSeen } from './decision.ts';
 

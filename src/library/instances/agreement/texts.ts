@@ -1,6 +1,6 @@
 // The messages about instances whose states differ.
 
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { Loss } from './table.ts';
 
 export function differsText(what: string): string {

@@ -4,7 +4,7 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError, type Outcome, stoppedError } from '../../../core/base/errors.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
 import { leaseError } from '../lease/texts.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { type Caller, callerOf, type PendingCall, perform } from './requests.ts';

@@ -3,9 +3,9 @@
 
 import type { Clock, Timer } from '../../../core/base/clock.ts';
 import type { KontikiError, Outcome } from '../../../core/base/errors.ts';
-import { LIMITS } from '../../../core/replica/driver/driver-types.ts';
-import { refusalError } from '../../../core/replica/driver/errors.ts';
-import { OverloadRejections } from '../../../core/replica/driver/overload-rejections.ts';
+import { LIMITS } from '../../../core/engine/driver/driver-types.ts';
+import { refusalError } from '../../../core/engine/driver/errors.ts';
+import { OverloadRejections } from '../../../core/engine/driver/overload-rejections.ts';
 import type { PendingCall } from './requests.ts';
 
 export interface TableParts<Route> {

@@ -1,9 +1,9 @@
 // The driver's calls as data, so that they can be queued or forwarded to another instance.
 
-import { unreachable } from '../../../core/raft/assert.ts';
-import { NO_DATA, type SessionId } from '../../../core/raft/types.ts';
-import type { Driver } from '../../../core/replica/driver/driver.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { Driver } from '../../../core/engine/driver/driver.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
+import { unreachable } from '../../../core/engine/raft/assert.ts';
+import { NO_DATA, type SessionId } from '../../../core/engine/raft/types.ts';
 import type { MapQuery } from '../../../core/replica/replica.ts';
 
 export type Caller = Pick<

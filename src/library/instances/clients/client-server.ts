@@ -1,8 +1,8 @@
 // Executes the calls of clients on a member. A guest checks the lease itself. A client does not know the lease, so its
 // calls pass this member's gate.
 
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { LeaseGate } from '../calls/lease-gate.ts';
 import { type Caller, perform } from '../calls/requests.ts';
 import type { GuestServer } from '../guests/guest-server.ts';

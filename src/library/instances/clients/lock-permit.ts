@@ -4,7 +4,7 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { LockDelay } from '../../../core/base/lock-delay.ts';
-import { NO_DATA } from '../../../core/raft/types.ts';
+import { NO_DATA } from '../../../core/engine/raft/types.ts';
 import type { PendingCall } from '../calls/requests.ts';
 import type { Applied } from '../guests/messages.ts';
 import { lockWaitError } from '../lease/texts.ts';

@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { LockDelay } from '../../../core/base/lock-delay.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { ReplicaEvents } from '../../../core/replica/replica.ts';
 import { TimeLimit } from '../../node/backups/time-limit.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';

@@ -1,14 +1,14 @@
 // A client's links to the voters of its cluster. As with a guest, a new leader can then reach it at once.
 
 import type { Clock } from '../../../core/base/clock.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
+import { isVoter } from '../../../core/engine/raft/quorum.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import type { Introduction, PeerAddress } from '../../../core/engine/wire/introduction.ts';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../core/engine/wire/message.ts';
+import type { GuardedTransport } from '../../../core/engine/wire/transport.ts';
 import type { MembershipVersion } from '../../../core/members/address-book.ts';
-import type { Message } from '../../../core/raft/messages.ts';
-import { isVoter } from '../../../core/raft/quorum.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
 import { clientAddress } from '../../../core/transport/address.ts';
-import type { GuardedTransport } from '../../../core/transport/transport.ts';
-import type { Introduction, PeerAddress } from '../../../core/wire/introduction.ts';
-import { FORMATS_MIN, WIRE_VERSION } from '../../../core/wire/message.ts';
 import {
   decodeGuestMessage,
   encodeGuestMessage,

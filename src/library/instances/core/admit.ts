@@ -1,8 +1,8 @@
 // The leader's admission of new instances. Each becomes a learner, and so does a guest that a leader of release 0.13 has admitted.
 
+import type { ConfigChange, NodeId } from '../../../core/engine/raft/types.ts';
 import type { MemberRecord, MembershipVersion } from '../../../core/members/address-book.ts';
 import { TOKEN_MARGIN } from '../../../core/members/token-margin.ts';
-import type { ConfigChange, NodeId } from '../../../core/raft/types.ts';
 import type { Effect, Facts } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';
 import { type InstanceView, isPresent, proposal, recordOf } from './placement.ts';

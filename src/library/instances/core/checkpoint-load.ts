@@ -1,6 +1,6 @@
 // The load of the stored state that precedes a bootstrap. No cluster starts until its proposer knows what the store holds.
 
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { CheckpointInfo, CheckpointLoaded } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';
 

@@ -1,8 +1,8 @@
 // The rules of founding, step by step: cores that hear each other only when a scene says so.
 
 import { expect, test } from 'vitest';
+import { FORMATS_MIN, WIRE_VERSION } from '../../../core/engine/wire/message.ts';
 import { AddressBook } from '../../../core/members/address-book.ts';
-import { FORMATS_MIN, WIRE_VERSION } from '../../../core/wire/message.ts';
 import { InstanceCore } from './core.ts';
 import type { Effect, Facts } from './io.ts';
 import { encodeStatus, NO_COPY, parseStatus } from './status.ts';

@@ -1,7 +1,7 @@
 // Looks for evidence that the holder of the lease has crashed: its addresses refuse connections, or have new owners. A
 // firewall can fake that, so it only shortens a takeover, and no guarantee depends on it.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Holder } from '../lease/record.ts';
 import type { HolderChecked } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';

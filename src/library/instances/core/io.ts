@@ -9,9 +9,9 @@
 // (../lease/io.ts).
 
 import type { Random } from '../../../core/base/clock.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { MemberRecord, MembershipVersion } from '../../../core/members/address-book.ts';
 import type { Proposal } from '../../../core/members/io.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import type { CheckpointVersion } from '../../stores/checkpoint-options.ts';
 import type { LeaseWait } from '../lease/io.ts';
 import type { Holder } from '../lease/record.ts';

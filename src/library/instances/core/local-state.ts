@@ -5,8 +5,8 @@
 //      ^                    |   ^                                           |
 //      '------stopped-------'   '------------------------------restored-----'
 
-import { unreachable } from '../../../core/raft/assert.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
+import { unreachable } from '../../../core/engine/raft/assert.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 
 export type LocalState =
   /** The instance is new, or its last replica stopped with only part of the state. */

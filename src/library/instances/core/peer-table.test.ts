@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { KnownMember } from '../../../core/wire/introduction.ts';
+import type { KnownMember } from '../../../core/engine/wire/introduction.ts';
 import type { InstanceSettings } from './io.ts';
 import { PeerTable } from './peer-table.ts';
 

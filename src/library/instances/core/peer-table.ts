@@ -1,7 +1,7 @@
 // An instance's view of the other instances: the discovery list, and what each address last answered.
 
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { KnownMember } from '../../../core/wire/introduction.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import type { KnownMember } from '../../../core/engine/wire/introduction.ts';
 import { DiscoveryList } from './discovery-list.ts';
 import type { InstanceSettings, ProbeResult } from './io.ts';
 import type { InstanceStatus } from './status.ts';

@@ -1,7 +1,7 @@
 // Split-brain handling: when two clusters of one service meet, both raise an alarm, and the instances of one move
 // to the other. The lease decides which stays, or else the older one does. Each cluster is called the other's rival.
 
-import { majority } from '../../../core/raft/quorum.ts';
+import { majority } from '../../../core/engine/raft/quorum.ts';
 import type { Facts } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';
 import { type InstanceStatus, promisedVoterSet, votersOf } from './status.ts';

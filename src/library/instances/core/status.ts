@@ -1,9 +1,9 @@
 // The status that an instance sends in every handshake. Instances exchange their state rather than requests, so a lost,
 // duplicated or delayed status does no harm. It is sent as JSON: the field names must not change, except through SENT_NAMES.
 
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import type { KnownMember } from '../../../core/wire/introduction.ts';
-import { FORMATS_MIN } from '../../../core/wire/message.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
+import type { KnownMember } from '../../../core/engine/wire/introduction.ts';
+import { FORMATS_MIN } from '../../../core/engine/wire/message.ts';
 import type { LeaseStanding, LeaseWait } from '../lease/io.ts';
 
 /**

@@ -1,6 +1,6 @@
 // The leader's choice of voters. Votes move in one joint configuration change, to learners that have caught up.
 
-import type { ConfigChange, NodeId } from '../../../core/raft/types.ts';
+import type { ConfigChange, NodeId } from '../../../core/engine/raft/types.ts';
 import { admit } from './admit.ts';
 import type { Effect, Facts, Follower } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';

@@ -6,8 +6,8 @@
 //     3 id index term sharedIndex                         `applied`, whose result is the message's data
 //     4 term founded after count (index term entry)...    `news` without a membership
 
-import { ByteReader, ByteWriter, WireError } from '../../../core/wire/bytes.ts';
-import { readShortText, writeShortText } from '../../../core/wire/short-text.ts';
+import { ByteReader, ByteWriter, WireError } from '../../../core/engine/wire/bytes.ts';
+import { readShortText, writeShortText } from '../../../core/engine/wire/short-text.ts';
 import {
   binaryCommandData,
   internalCommandData,

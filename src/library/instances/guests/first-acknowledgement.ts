@@ -3,8 +3,8 @@
 // a learner holds back the acknowledgement of its first snapshot, and the messages after it, until it has the state.
 
 import type { Clock, Timer } from '../../../core/base/clock.ts';
-import type { Message } from '../../../core/raft/messages.ts';
-import { INSTALLED } from '../../../core/raft/snapshot.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
+import { INSTALLED } from '../../../core/engine/raft/snapshot.ts';
 
 /** The leader must not take an instance that restores a large state for a dead one. */
 const HOLD_MS_MAX = 2000;

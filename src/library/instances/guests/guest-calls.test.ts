@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
-import { NO_NODE } from '../../../core/raft/types.ts';
-import { IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
+import { IGNORING_SINK } from '../../../core/engine/driver/driver-types.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
 import { callerOf } from '../calls/requests.ts';
 import { GuestCalls } from './guest-calls.ts';
 

@@ -2,9 +2,9 @@
 // committed, so a deposed leader's updates can be stale but not wrong.
 
 import type { Clock } from '../../../core/base/clock.ts';
+import type { Driver } from '../../../core/engine/driver/driver.ts';
+import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../../core/engine/raft/types.ts';
 import type { MembershipVersion } from '../../../core/members/address-book.ts';
-import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../../core/raft/types.ts';
-import type { Driver } from '../../../core/replica/driver/driver.ts';
 import type { KeptState } from '../state/kept-state.ts';
 import type { GuestLinks, LeaderUpdate, Tables } from './messages.ts';
 

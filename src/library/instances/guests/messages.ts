@@ -3,9 +3,9 @@
 
 import type { ErrorCode, Outcome } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
+import type { ForwardProposals, Message } from '../../../core/engine/raft/messages.ts';
+import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../core/engine/raft/types.ts';
 import type { MembershipVersion } from '../../../core/members/address-book.ts';
-import type { ForwardProposals, Message } from '../../../core/raft/messages.ts';
-import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../core/raft/types.ts';
 import { isStatusMessage } from '../../../core/replica/status/status-message.ts';
 import type { GuestCommand } from '../../node/tables/node-tables.ts';
 import type { Request } from '../calls/requests.ts';

@@ -1,18 +1,18 @@
 // The transport of an instance. It carries the replica's links and messages, and those between guests and voters.
 
 import type { Clock } from '../../../core/base/clock.ts';
-import { type MembershipVersion, membersAndGuests } from '../../../core/members/address-book.ts';
-import type { Message } from '../../../core/raft/messages.ts';
-import { isVoter } from '../../../core/raft/quorum.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
+import { isVoter } from '../../../core/engine/raft/quorum.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import type { Introduction, PeerAddress } from '../../../core/engine/wire/introduction.ts';
 import type {
   Answer,
   Doorkeeper,
   GuardedTransport,
   PeerLink,
   TransportEvents,
-} from '../../../core/transport/transport.ts';
-import type { Introduction, PeerAddress } from '../../../core/wire/introduction.ts';
+} from '../../../core/engine/wire/transport.ts';
+import { type MembershipVersion, membersAndGuests } from '../../../core/members/address-book.ts';
 import { type InstanceStatus, promisedVoterSet, votersOf } from '../core/status.ts';
 import { FirstAcknowledgement } from './first-acknowledgement.ts';
 import {

@@ -1,6 +1,6 @@
 // The log lines, alarms and events for a bootstrap, a restart, and the core's alarms.
 
-import { unreachable } from '../../../core/raft/assert.ts';
+import { unreachable } from '../../../core/engine/raft/assert.ts';
 import type { BootstrapPlan, Effect, RestartReason } from '../core/io.ts';
 import type { InstanceParts } from './parts.ts';
 import {

@@ -6,7 +6,7 @@ import {
   IGNORING_SINK,
   type ProposalSink,
   type ReadSink,
-} from '../../../core/replica/driver/driver-types.ts';
+} from '../../../core/engine/driver/driver-types.ts';
 import type { NodeDriver } from '../../../core/replica/replica.ts';
 import { isInternal, isVersionedCommand } from '../../node/formats/envelope.ts';
 import type { LeaseGate } from '../calls/lease-gate.ts';

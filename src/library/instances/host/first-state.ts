@@ -2,7 +2,7 @@
 
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { BackupHeader } from '../../node/backups/format.ts';
 import { withAdvice } from '../../node/backups/store-calls.ts';
 import { replayLossText } from '../agreement/texts.ts';

@@ -4,11 +4,11 @@ import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError, stoppedError } from '../../../core/base/errors.ts';
 import type { LockDelay } from '../../../core/base/lock-delay.ts';
 import { whenLasting } from '../../../core/base/when-lasting.ts';
+import { type DriverEvents, IGNORING_SINK } from '../../../core/engine/driver/driver-types.ts';
+import { startError } from '../../../core/engine/driver/errors.ts';
+import { unreachable } from '../../../core/engine/raft/assert.ts';
+import { NO_NODE, type NodeId } from '../../../core/engine/raft/types.ts';
 import { EMPTY_CONFIG } from '../../../core/members/address-book.ts';
-import { unreachable } from '../../../core/raft/assert.ts';
-import { NO_NODE, type NodeId } from '../../../core/raft/types.ts';
-import { type DriverEvents, IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
-import { startError } from '../../../core/replica/driver/errors.ts';
 import type {
   GuestAccess,
   InstanceReplica,

@@ -2,8 +2,8 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { Log } from '../../../core/base/log.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { MembershipVersion } from '../../../core/members/address-book.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
 import { roleText } from './texts.ts';
 
 /** `loading`: it is about to be served. `unserved`: its calls fail. */

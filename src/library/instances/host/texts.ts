@@ -1,8 +1,8 @@
 // An instance's messages for the operator.
 
 import { nodeLabel } from '../../../core/base/node-label.ts';
+import { unreachable } from '../../../core/engine/raft/assert.ts';
 import type { MembershipVersion } from '../../../core/members/address-book.ts';
-import { unreachable } from '../../../core/raft/assert.ts';
 import { noJournalText, oldClusterText } from '../base/old-cluster.ts';
 import type { InstanceSettings, RestartReason, WaitReason } from '../core/io.ts';
 import type { InstanceStatus } from '../core/status.ts';

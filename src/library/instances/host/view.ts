@@ -1,8 +1,8 @@
 // Derives from the parts of an instance the facts for its core, and its report for users and operators.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { membersAndGuests } from '../../../core/members/address-book.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
 import type { NodeReport } from '../../../core/replica/replica.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import type { Agreement } from '../agreement/agreement.ts';

@@ -1,7 +1,7 @@
 // The entries that may be committed before the store has them, because a successor can do without them: it gives every
 // lock a full TTL, and has a membership of its own.
 
-import type { Entry, LogIndex } from '../../../core/raft/types.ts';
+import type { Entry, LogIndex } from '../../../core/engine/raft/types.ts';
 import {
   CLOCK_STEP_MS_MAX,
   type LockTable,

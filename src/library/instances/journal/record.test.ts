@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { ByteWriter } from '../../../core/wire/bytes.ts';
-import { crc32c } from '../../../core/wire/crc32c.ts';
+import { ByteWriter } from '../../../core/engine/wire/bytes.ts';
+import { crc32c } from '../../../core/engine/wire/crc32c.ts';
 import { decodeRecord, EMPTY_HEAD, encodeRecord } from './record.ts';
 
 test('a record with any changed byte, or cut short, counts as damaged', () => {

@@ -6,10 +6,10 @@
 // From cluster format 9 on, `results` (4 bytes) may follow.
 
 import { newerFormat } from '../../../core/base/newer-data.ts';
-import type { Entry, LogIndex } from '../../../core/raft/types.ts';
-import { ByteReader, ByteWriter } from '../../../core/wire/bytes.ts';
-import { crc32c } from '../../../core/wire/crc32c.ts';
-import { decodeEntries, encodeEntries } from '../../../core/wire/entry.ts';
+import type { Entry, LogIndex } from '../../../core/engine/raft/types.ts';
+import { ByteReader, ByteWriter } from '../../../core/engine/wire/bytes.ts';
+import { crc32c } from '../../../core/engine/wire/crc32c.ts';
+import { decodeEntries, encodeEntries } from '../../../core/engine/wire/entry.ts';
 import type { Outcomes } from '../../node/formats/outcomes.ts';
 import type { JournalRecord } from '../../stores/checkpoint-options.ts';
 

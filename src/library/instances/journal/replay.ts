@@ -1,8 +1,8 @@
 // Applies entries from the journal to the state machine, while no replica has it.
 
-import type { Entry } from '../../../core/raft/types.ts';
-import { type RebuildParts, replayEntries } from '../../../core/replica/driver/apply/rebuild.ts';
-import { LIMITS, type ReplyCodec } from '../../../core/replica/driver/driver-types.ts';
+import { type RebuildParts, replayEntries } from '../../../core/engine/driver/apply/rebuild.ts';
+import { LIMITS, type ReplyCodec } from '../../../core/engine/driver/driver-types.ts';
+import type { Entry } from '../../../core/engine/raft/types.ts';
 import type { KeptState } from '../state/kept-state.ts';
 import type { DecodedRecord, StoredOutcomes } from './record.ts';
 

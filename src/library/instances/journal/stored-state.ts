@@ -3,8 +3,8 @@
 
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { paced } from '../../../core/base/pace.ts';
-import type { Entry, LogIndex } from '../../../core/raft/types.ts';
-import { HalfAppliedError, machineError } from '../../../core/replica/driver/errors.ts';
+import { HalfAppliedError, machineError } from '../../../core/engine/driver/errors.ts';
+import type { Entry, LogIndex } from '../../../core/engine/raft/types.ts';
 import type { BackupHeader } from '../../node/backups/format.ts';
 import type { IndexRange } from '../../node/machine/apply-progress.ts';
 import { ApplyProgress } from '../../node/machine/apply-progress.ts';

@@ -1,8 +1,8 @@
 // The lease in the checkpoint store, as a function of its inputs (io.ts). An instance loads the record, and saves the
 // next one (next-record.ts) by compare-and-set. Members that do not renew learn of renewals by asking those that do.
 
-import { unreachable } from '../../../core/raft/assert.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import { unreachable } from '../../../core/engine/raft/assert.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type {
   LeaseAnswer,
   LeaseEffect,

@@ -4,7 +4,7 @@
 import { type Clock, type Timer, waitAtMost, wallOf } from '../../../core/base/clock.ts';
 import type { LockDelay } from '../../../core/base/lock-delay.ts';
 import type { Log } from '../../../core/base/log.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
 import type { LeaseCore } from './core.ts';
 import type { LeaseEffect, LeaseInput, LeaseMessage, LeaseRole } from './io.ts';

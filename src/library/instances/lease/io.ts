@@ -1,7 +1,7 @@
 // The contract between the lease's rules and their host. The instance's core sets the role; the host sends the other
 // inputs, also while it replaces the replica. Each `load` and `save` comes back once: as `loaded`, `saved` or `failed`.
 
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { Holder, LeaseRecord } from './record.ts';
 
 /** Two clocks in milliseconds. Waits use the one that cannot run fast, and expiries the one that cannot run slow. */

@@ -1,7 +1,7 @@
 // The record that an instance writes in place of the one that it has just loaded (docs/adr/0036).
 
-import { unreachable } from '../../../core/raft/assert.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
+import { unreachable } from '../../../core/engine/raft/assert.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { Candidate, Evidence, LeaseSettings, Member } from './io.ts';
 import { leaseTimes } from './io.ts';
 import {

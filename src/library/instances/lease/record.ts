@@ -1,6 +1,6 @@
 // The lease record in the checkpoint store (docs/adr/0036). It is stored as JSON: the field names must not change.
 
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 
 export interface Holder {
   readonly id: NodeId;

@@ -3,7 +3,7 @@
 
 import { randomId } from '../../../core/base/clock.ts';
 import { logTo } from '../../../core/base/log.ts';
-import { startError } from '../../../core/replica/driver/errors.ts';
+import { startError } from '../../../core/engine/driver/errors.ts';
 import { driverSettings, ELECTION_MS, REQUEST_TIMEOUT_MS } from '../../../core/replica/settings.ts';
 import { clientAddress } from '../../../core/transport/address.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';

@@ -3,7 +3,7 @@
 import { randomId, wallOf } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { logTo } from '../../../core/base/log.ts';
-import { startError } from '../../../core/replica/driver/errors.ts';
+import { startError } from '../../../core/engine/driver/errors.ts';
 import { COMPARE_MS, ELECTION_MS } from '../../../core/replica/settings.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import { createNodeOn, type Surroundings } from '../../node/open/open-node.ts';

@@ -1,8 +1,8 @@
 // The leader's view of the members and guests that follow it, as the instance's core needs it.
 
-import { isJoint } from '../../../core/raft/quorum.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { DriverReport } from '../../../core/replica/driver/driver-types.ts';
+import type { DriverReport } from '../../../core/engine/driver/driver-types.ts';
+import { isJoint } from '../../../core/engine/raft/quorum.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { ReplicaParts } from '../../../core/replica/replica.ts';
 import type { Follower } from '../core/io.ts';
 

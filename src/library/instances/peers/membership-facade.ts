@@ -1,10 +1,10 @@
 // A stable view of the membership for the user of an instance, which delegates to whichever replica is running.
 
 import { KontikiError } from '../../../core/base/errors.ts';
+import { FORMATS_MIN } from '../../../core/engine/wire/message.ts';
 import { type MembershipVersion, membersAndGuests } from '../../../core/members/address-book.ts';
 import type { MemberInfo } from '../../../core/replica/members/members.ts';
 import type { InstanceInfo, NodeMembership } from '../../../core/replica/replica.ts';
-import { FORMATS_MIN } from '../../../core/wire/message.ts';
 
 export function membershipFacade(
   current: () => { readonly membership: MembershipVersion; readonly cluster: number },

@@ -1,9 +1,9 @@
 // The peer port of an instance. It stays open from one replica to the next, and until the instance has released
 // everything, because its peers take a refused connection to mean that no instance runs here.
 
+import type { Introduction } from '../../../core/engine/wire/introduction.ts';
+import type { Doorkeeper, GuardedTransport } from '../../../core/engine/wire/transport.ts';
 import type { TransportKind, TransportRequest } from '../../../core/replica/kinds.ts';
-import type { Doorkeeper, GuardedTransport } from '../../../core/transport/transport.ts';
-import type { Introduction } from '../../../core/wire/introduction.ts';
 import { encodeStatus, type InstanceStatus, parseStatus } from '../core/status.ts';
 
 /**

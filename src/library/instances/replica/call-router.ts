@@ -2,11 +2,11 @@
 // holds calls while that state is replaced, and forwards commands whose results must come from another member's state.
 
 import { stoppedError } from '../../../core/base/errors.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import { NO_NODE } from '../../../core/raft/types.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
-import { IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
-import { outOfServiceError } from '../../../core/replica/driver/service.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
+import { IGNORING_SINK } from '../../../core/engine/driver/driver-types.ts';
+import { outOfServiceError } from '../../../core/engine/driver/service.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
 import { isInternal } from '../../node/formats/envelope.ts';
 import type { Pending } from '../calls/pending-calls.ts';
 import { PendingCalls } from '../calls/pending-calls.ts';

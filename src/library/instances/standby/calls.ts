@@ -3,9 +3,9 @@
 
 import { type Clock, wallOf } from '../../../core/base/clock.ts';
 import { KontikiError, messageOf, type Outcome, stoppedError } from '../../../core/base/errors.ts';
-import { type LogIndex, NO_DATA, NO_NODE, type NodeId } from '../../../core/raft/types.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
-import { WIRE_VERSION } from '../../../core/wire/message.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
+import { type LogIndex, NO_DATA, NO_NODE, type NodeId } from '../../../core/engine/raft/types.ts';
+import { WIRE_VERSION } from '../../../core/engine/wire/message.ts';
 import { internalCommandOf } from '../../node/formats/envelope.ts';
 import { wasNotPerformed } from '../../stores/not-performed.ts';
 import { type Pending, PendingCalls } from '../calls/pending-calls.ts';

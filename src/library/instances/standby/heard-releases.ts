@@ -1,8 +1,8 @@
 // Tracks the standbys for which the leader keeps an upgrade unfinished. An older release can't follow a newer format.
 
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import { WIRE_VERSION } from '../../../core/engine/wire/message.ts';
 import type { StandbyReleases } from '../../../core/members/io.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import { WIRE_VERSION } from '../../../core/wire/message.ts';
 import type { CallsHeader } from './messages.ts';
 
 /** A standby calls every two seconds, but may be busy, or be loading the checkpoint of a new leader. */

@@ -2,8 +2,8 @@
 // length of a JSON header, that header, and bytes. Releases that share a store read these, so the field names must not change.
 
 import type { ErrorCode, Outcome } from '../../../core/base/errors.ts';
-import type { LogIndex, NodeId, Term } from '../../../core/raft/types.ts';
-import { ByteReader, ByteWriter } from '../../../core/wire/bytes.ts';
+import type { LogIndex, NodeId, Term } from '../../../core/engine/raft/types.ts';
+import { ByteReader, ByteWriter } from '../../../core/engine/wire/bytes.ts';
 import type { Request } from '../calls/requests.ts';
 
 /** Whichever instance leads takes these, so a call outlasts a takeover. */

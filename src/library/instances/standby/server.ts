@@ -2,8 +2,8 @@
 
 import { type Clock, wallOf } from '../../../core/base/clock.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
-import { type LogIndex, NO_DATA, type NodeId } from '../../../core/raft/types.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
+import { type LogIndex, NO_DATA, type NodeId } from '../../../core/engine/raft/types.ts';
 import { contentOf, isVersionedCommand, type UserCommand } from '../../node/formats/envelope.ts';
 import { type Caller, perform } from '../calls/requests.ts';
 import { HeardReleases } from './heard-releases.ts';

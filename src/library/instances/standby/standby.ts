@@ -3,10 +3,10 @@
 
 import type { KontikiError } from '../../../core/base/errors.ts';
 import type { LockDelay } from '../../../core/base/lock-delay.ts';
+import { type LogIndex, NO_NODE, type NodeId } from '../../../core/engine/raft/types.ts';
+import { WIRE_VERSION } from '../../../core/engine/wire/message.ts';
 import { EMPTY_CONFIG } from '../../../core/members/address-book.ts';
-import { type LogIndex, NO_NODE, type NodeId } from '../../../core/raft/types.ts';
 import type { ReplicaEvents } from '../../../core/replica/replica.ts';
-import { WIRE_VERSION } from '../../../core/wire/message.ts';
 import type { Caller } from '../calls/requests.ts';
 import type { StateEvent } from '../core/local-state.ts';
 import { lockWaitError } from '../lease/texts.ts';

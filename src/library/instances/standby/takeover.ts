@@ -1,6 +1,6 @@
 // A standby that takes over knows nothing of the other standbys until they call it, and must not take them for gone.
 
-import { NO_NODE, type NodeId } from '../../../core/raft/types.ts';
+import { NO_NODE, type NodeId } from '../../../core/engine/raft/types.ts';
 import { FORGET_MS } from './server.ts';
 
 export class Takeover {

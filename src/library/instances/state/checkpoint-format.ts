@@ -1,7 +1,7 @@
 // A checkpoint in memory, and what its header tells the instance's core.
 
 import type { Clock } from '../../../core/base/clock.ts';
-import { WIRE_VERSION } from '../../../core/wire/message.ts';
+import { WIRE_VERSION } from '../../../core/engine/wire/message.ts';
 import { type BackupHeader, BackupReader } from '../../node/backups/format.ts';
 import { loadFrom } from '../../node/backups/store-calls.ts';
 import type { TimeLimit } from '../../node/backups/time-limit.ts';

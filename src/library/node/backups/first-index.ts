@@ -1,5 +1,5 @@
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import { TOKEN_MARGIN } from '../../../core/members/token-margin.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
 import type { BackupHeader } from './format.ts';
 
 /**

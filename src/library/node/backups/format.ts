@@ -13,10 +13,10 @@
 
 import { KontikiError } from '../../../core/base/errors.ts';
 import { newerFormat, RELEASE_BYTES } from '../../../core/base/newer-data.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
+import { ByteWriter } from '../../../core/engine/wire/bytes.ts';
+import { crc32c } from '../../../core/engine/wire/crc32c.ts';
 import { type Lineage, parseLineage } from '../../../core/members/lineage.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
-import { ByteWriter } from '../../../core/wire/bytes.ts';
-import { crc32c } from '../../../core/wire/crc32c.ts';
 import { ByteQueue } from '../formats/machine-image.ts';
 import { compress, decompress } from './compression.ts';
 import { type ChainLink, parseChain, parseLink } from './log/chain.ts';

@@ -1,8 +1,8 @@
 // A node's backup store as its backup location. Turns a backup into the first snapshot of a new cluster.
 
 import { type Clock, wallOf } from '../../../core/base/clock.ts';
+import { CONFIG_DATA } from '../../../core/engine/driver/apply/apply-batch.ts';
 import type { BackupLocation, BackupParts } from '../../../core/replica/backup-location.ts';
-import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
 import { SCHEDULES } from '../../../shared/coordination/schedules/schedule-table.ts';
 import { STORED_SCHEDULES } from '../../../shared/coordination/schedules/stored/image.ts';
 import { DURABLE_STATE, rewriteImage } from '../formats/machine-image.ts';

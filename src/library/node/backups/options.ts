@@ -3,8 +3,8 @@
 import type { CallOptions } from '../../../core/base/call.ts';
 import { checkNames, checkNumber, invalid, wrongValue } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { Lineage } from '../../../core/members/lineage.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
 import type { BackupTimes } from '../../../core/replica/backup-policy.ts';
 import { checkUnambiguous } from '../../../shared/coordination/schedules/ambiguous-times.ts';
 import type { CreateCalendar } from '../../../shared/coordination/schedules/calendar.ts';

@@ -2,9 +2,9 @@
 // Reading all of those each time would cost too much, so a file is read only if its stamp gives a reason.
 
 import { type FileStamp, hasCode, isMissing } from '../../../core/base/files.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import { isFromElsewhere, type Lineage } from '../../../core/members/lineage.ts';
 import { UNKNOWN_CLUSTER } from '../../../core/members/start/choose-backup.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
 import type { CatalogBackup } from './catalog.ts';
 import { parseSegment, pathFrom, type Segment, segmentName, sortKey } from './log/chain.ts';
 import type { OwnHistory } from './log/own-history.ts';

@@ -3,7 +3,7 @@
 import { checkNumber } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { Codec } from '../../../core/base/json-codec.ts';
-import type { Entry, LogIndex } from '../../../core/raft/types.ts';
+import type { Entry, LogIndex } from '../../../core/engine/raft/types.ts';
 import { contentOf, type UserCommand } from '../formats/envelope.ts';
 import { resultOf, tookEffect } from '../formats/reply.ts';
 import { ChangeHistory } from './change-history.ts';

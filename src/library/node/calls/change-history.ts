@@ -2,8 +2,8 @@
 // the history begins at the snapshot that the node has restored, and a replay fills it. The snapshots of close() and of
 // instances include it.
 
-import type { Entry, LogIndex } from '../../../core/raft/types.ts';
-import { ByteReader, ByteWriter } from '../../../core/wire/bytes.ts';
+import type { Entry, LogIndex } from '../../../core/engine/raft/types.ts';
+import { ByteReader, ByteWriter } from '../../../core/engine/wire/bytes.ts';
 
 const HISTORY_MAX = 10_000;
 const HISTORY_BYTES_MAX = 16 * 1024 * 1024;

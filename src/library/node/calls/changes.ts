@@ -2,7 +2,7 @@
 // memory, so the buffer is bounded, and the stream fails with READER_TOO_SLOW when it overflows.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { LogIndex, Term } from '../../../core/raft/types.ts';
+import type { LogIndex, Term } from '../../../core/engine/raft/types.ts';
 import type { TraceContext } from '../formats/envelope.ts';
 
 /** One applied command, in log order. */

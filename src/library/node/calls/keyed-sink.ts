@@ -1,8 +1,8 @@
 // Corrects the advice in the errors of a command that has an idempotency key, of which the driver knows nothing.
 
 import { type ErrorCode, KontikiError } from '../../../core/base/errors.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
-import { RETRY_UNKNOWN } from '../../../core/replica/driver/proposals.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
+import { RETRY_UNKNOWN } from '../../../core/engine/driver/proposals.ts';
 
 /** The failures after which a retry can succeed, on this node or another. */
 const TRANSIENT: readonly ErrorCode[] = ['TIMEOUT', 'LEADER_CHANGED', 'RESULT_LOST', 'STOPPED'];

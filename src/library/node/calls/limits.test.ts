@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
 import { jsonCodec, packedJsonOf } from '../../../core/base/json-codec.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
 import { SessionClient } from './session-client.ts';
 import { encodeCommand, proposerFor, TypedDriver } from './typed-driver.ts';
 

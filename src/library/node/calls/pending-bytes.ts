@@ -2,7 +2,7 @@
 // same limit, but sees only the eight commands that a session has in flight.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import { LIMITS } from '../../../core/replica/driver/driver-types.ts';
+import { LIMITS } from '../../../core/engine/driver/driver-types.ts';
 
 /** Sessions leave this much free, so that a full queue does not keep locks from being renewed. */
 const RESERVE_BYTES = 1024 * 1024;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
 import { SessionClient } from './session-client.ts';
 
 const NO_LEADER = new KontikiError('NO_LEADER', 'not-applied', 'no leader is known.');

@@ -1,8 +1,8 @@
 // Gives a command the stamp of the cluster's format. A node that has just started does not know that format yet.
 
 import type { Clock } from '../../../core/base/clock.ts';
-import type { Driver } from '../../../core/replica/driver/driver.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { Driver } from '../../../core/engine/driver/driver.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
 import { isStamped, restampedData, withUnguardedStamp } from '../formats/envelope.ts';
 import { GUARDED_FORMAT } from '../formats/stamp.ts';
 

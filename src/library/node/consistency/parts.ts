@@ -1,8 +1,8 @@
 // The settings and services that the checks of a state machine need from their node.
 
 import type { Clock, Random } from '../../../core/base/clock.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { DriverEvents } from '../../../core/replica/driver/driver-types.ts';
+import type { DriverEvents } from '../../../core/engine/driver/driver-types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Backup } from '../backups/options.ts';
 import type { ProgressFile } from '../machine/apply-progress.ts';
 import type { DevChecksParts } from '../machine/dev-checks.ts';

@@ -8,7 +8,7 @@ import { KontikiError } from '../../../core/base/errors.ts';
 import { systemClock } from '../../../core/base/system-clock.ts';
 import { clockInContext } from '../../../core/base/system-context.ts';
 import { checkNodeVersion } from '../../../core/base/system-node-version.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { StorageKind } from '../../../core/replica/kinds.ts';
 import type { Settings } from '../../../core/replica/settings.ts';
 import { fileStorage, memoryStorage } from '../../../core/replica/system-storage.ts';

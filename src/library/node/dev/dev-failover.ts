@@ -3,8 +3,8 @@
 import type { CallOptions } from '../../../core/base/call.ts';
 import type { Clock, Timer } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { SessionId } from '../../../core/raft/types.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
+import type { SessionId } from '../../../core/engine/raft/types.ts';
 import type { SessionTarget } from '../calls/session-client.ts';
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import type { KontikiNode } from '../runtime/node.ts';

@@ -9,8 +9,8 @@
 //     6 key checksum reply     the same, and the keys that it displaces leave their fingerprints
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import type { Entry } from '../../../core/raft/types.ts';
-import { ByteReader, ByteWriter, WireError } from '../../../core/wire/bytes.ts';
+import type { Entry } from '../../../core/engine/raft/types.ts';
+import { ByteReader, ByteWriter, WireError } from '../../../core/engine/wire/bytes.ts';
 import type { KeyObserver } from '../tables/key-table.ts';
 
 const SET_NAME = 1;

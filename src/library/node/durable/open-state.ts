@@ -1,7 +1,7 @@
 // Opens a durable state machine, and turns the errors of its disk into those of a node's storage.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import { startError, storageError } from '../../../core/replica/driver/errors.ts';
+import { startError, storageError } from '../../../core/engine/driver/errors.ts';
 import type { DurableStateMachine } from '../interfaces/durable-state-machine.ts';
 import { parseRecords, type RecordLimits, type StoredRecords } from './records.ts';
 

@@ -12,8 +12,8 @@
 import { KontikiError } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import { newerData } from '../../../core/base/newer-data.ts';
-import { type LogId, type LogIndex, ORIGIN } from '../../../core/raft/types.ts';
-import { DAMAGE_ADVICE } from '../../../core/storage/log-store.ts';
+import { type LogId, type LogIndex, ORIGIN } from '../../../core/engine/raft/types.ts';
+import { DAMAGE_ADVICE } from '../../../core/engine/storage/log-store.ts';
 import type { RecordChanges } from '../interfaces/durable-state-machine.ts';
 
 const FORMAT = 1;

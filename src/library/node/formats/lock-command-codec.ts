@@ -5,12 +5,12 @@
 //     1 name id                release
 //     2 count token...         renewMany
 
-import type { ByteReader, ByteWriter } from '../../../core/wire/bytes.ts';
+import type { ByteReader, ByteWriter } from '../../../core/engine/wire/bytes.ts';
 import {
   readShortText,
   SHORT_TEXT_LENGTH_MAX,
   writeShortText,
-} from '../../../core/wire/short-text.ts';
+} from '../../../core/engine/wire/short-text.ts';
 import type { LockCommand } from '../../../shared/coordination/locks/lock-table.ts';
 
 const CLAIM = 0;

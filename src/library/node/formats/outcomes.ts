@@ -1,7 +1,7 @@
 // The outcomes of the user's recent commands: which of them apply() has refused. A leader of instances stores them in the
 // journal, so that a replay can tell an old refusal from the loss of an acknowledged write.
 
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 
 const REFUSALS_KEPT = 8192;
 

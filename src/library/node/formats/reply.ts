@@ -14,8 +14,8 @@ import {
 import type { Codec } from '../../../core/base/json-codec.ts';
 import { jsonCodec, jsonTextOf } from '../../../core/base/json-codec.ts';
 import { IN_HEAP_BYTES_MAX, utf8Of } from '../../../core/base/utf8.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import type { ReplyCodec } from '../../../core/replica/driver/driver-types.ts';
+import type { ReplyCodec } from '../../../core/engine/driver/driver-types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { Fence } from '../../../shared/coordination/locks/lock-table.ts';
 
 const RESULT = 0;

@@ -1,7 +1,7 @@
 // The internal commands that change the tables of comparisons, schemas and command types. They are stored as JSON, so their
 // property names are a format.
 
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { Stamp } from './stamp.ts';
 
 export interface Slice {

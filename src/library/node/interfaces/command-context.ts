@@ -2,7 +2,7 @@
 // so they are equal on all nodes and in every replay.
 
 import { createHash } from '../../../core/base/hashes.ts';
-import { ByteWriter } from '../../../core/wire/bytes.ts';
+import { ByteWriter } from '../../../core/engine/wire/bytes.ts';
 import type { Stamp } from '../formats/stamp.ts';
 import type { ApplyContext } from './state-machine.ts';
 

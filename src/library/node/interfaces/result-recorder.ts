@@ -1,6 +1,6 @@
 // The calls by which a state machine reports its results to the divergence check of consistency/results.
 
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { Announcement } from '../formats/envelope.ts';
 import type { Outcomes } from '../formats/outcomes.ts';
 

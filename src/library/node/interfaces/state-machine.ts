@@ -2,7 +2,7 @@
 // and snapshots.
 
 import type { Codec } from '../../../core/base/json-codec.ts';
-import type { LogIndex, Term } from '../../../core/raft/types.ts';
+import type { LogIndex, Term } from '../../../core/engine/raft/types.ts';
 import type { TraceContext } from '../formats/envelope.ts';
 
 export { jsonCodec } from '../../../core/base/json-codec.ts';

@@ -4,7 +4,7 @@
 // ends again within one of them, the start after that names it.
 // Instances have no file that outlives their process, so they log each command of the range before they apply it.
 
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import { show } from '../formats/reply.ts';
 import { typeOf } from '../interfaces/state-machine.ts';
 

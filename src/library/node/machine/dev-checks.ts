@@ -4,8 +4,8 @@
 
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { Codec } from '../../../core/base/json-codec.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
-import { crc32c } from '../../../core/wire/crc32c.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
+import { crc32c } from '../../../core/engine/wire/crc32c.ts';
 import type { Slice } from '../formats/table-commands.ts';
 import type { AnyStateMachine, StateMachine } from '../interfaces/state-machine.ts';
 import type { UserState } from './user-state.ts';

@@ -1,7 +1,7 @@
 // Reads the position and the address book of a stopped node's durable state machine, for a disaster recovery.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import { NO_DATA, ORIGIN } from '../../../core/raft/types.ts';
+import { NO_DATA, ORIGIN } from '../../../core/engine/raft/types.ts';
 import { storedBook } from '../../../core/replica/members/stored-configs.ts';
 import type { DatabaseState } from '../../../core/replica/salvage.ts';
 import { openState } from '../durable/open-state.ts';

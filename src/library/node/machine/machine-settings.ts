@@ -1,6 +1,6 @@
 // The settings and services that a node passes to its TypedMachine.
 
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { NewerState } from '../tables/state-version.ts';
 import type { TableSettings } from '../tables/table-settings.ts';
 import type { ApplyProgress } from './apply-progress.ts';

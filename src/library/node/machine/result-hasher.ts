@@ -2,7 +2,7 @@
 // sets.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import { crc32c } from '../../../core/wire/crc32c.ts';
+import { crc32c } from '../../../core/engine/wire/crc32c.ts';
 import { firstReply, readReply, tookEffect, withoutWording } from '../formats/reply.ts';
 import { hashOfData } from './object-scanner.ts';
 

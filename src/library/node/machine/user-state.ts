@@ -3,7 +3,7 @@
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { type Codec, jsonCodec, stateCodec } from '../../../core/base/json-codec.ts';
 import type { Log } from '../../../core/base/log.ts';
-import { crc32c } from '../../../core/wire/crc32c.ts';
+import { crc32c } from '../../../core/engine/wire/crc32c.ts';
 import {
   type Frame,
   FrameKind,

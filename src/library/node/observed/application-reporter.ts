@@ -2,7 +2,7 @@
 
 import type { LauncherStatus, RequestCounts } from '../../../core/base/launcher-status.ts';
 import type { ReceivedStatus } from '../../../core/base/member-status.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { ApplicationFacts } from '../../../shared/health/application.ts';
 import type { Definition } from './metrics.ts';
 

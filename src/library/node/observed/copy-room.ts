@@ -2,7 +2,7 @@
 
 import type { Volume } from '../../../core/base/files.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
-import { spareBytesOf } from '../../../core/storage/disk.ts';
+import { spareBytesOf } from '../../../core/engine/storage/disk.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import { mebibytes } from '../../../shared/health/resources.ts';
 

@@ -1,8 +1,8 @@
 // A node's health, for liveness and readiness probes, and the verdict on its cluster.
 
 import { nodeLabel } from '../../../core/base/node-label.ts';
-import { NO_NODE } from '../../../core/raft/types.ts';
-import { leaderProblem } from '../../../core/replica/driver/leader-link.ts';
+import { leaderProblem } from '../../../core/engine/driver/leader-link.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
 import type { InstanceInfo, NodeMembership, NodeReport } from '../../../core/replica/replica.ts';
 import type { ClusterHealth, Problem, Verdict } from '../../../shared/health/report.ts';
 

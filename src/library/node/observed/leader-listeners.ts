@@ -3,7 +3,7 @@
 import { type Clock, contextOf, type InContext } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 
 export interface LeaderChange {
   /** The leader's id, or 0 if no leader is known. */

@@ -2,8 +2,8 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { LogIndex, NodeId, Term } from '../../../core/raft/types.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
+import type { LogIndex, NodeId, Term } from '../../../core/engine/raft/types.ts';
 import type { TraceContext } from '../formats/envelope.ts';
 import { RunningTotal } from './running-total.ts';
 

@@ -9,7 +9,7 @@ import type {
   StatusScope,
 } from '../../../core/base/member-status.ts';
 import { VERSION } from '../../../core/base/version.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
 import type { JobProblem } from '../../../shared/coordination/schedules/job-problems.ts';
 import type { ClusterFacts, KnownMember } from '../../../shared/health/cluster-report.ts';

@@ -2,7 +2,7 @@
 // from the replicated table, so every node reports them, and a deployment does not reset them.
 
 import { type Clock, wallOf } from '../../../core/base/clock.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type {
   RunEnded,
   RunObserver,

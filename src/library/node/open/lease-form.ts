@@ -1,8 +1,8 @@
-// The read leases of a node (core/replica/driver/leases/read-leases.ts), as its machine and `leaseReads` determine them.
+// The read leases of a node (core/engine/driver/leases/read-leases.ts), as its machine and `leaseReads` determine them.
 
 import { type Clock, wallOf } from '../../../core/base/clock.ts';
-import { LeaseCell } from '../../../core/replica/driver/leases/lease-cell.ts';
-import type { LeaseForm } from '../../../core/replica/driver/leases/read-leases.ts';
+import { LeaseCell } from '../../../core/engine/driver/leases/lease-cell.ts';
+import type { LeaseForm } from '../../../core/engine/driver/leases/read-leases.ts';
 import { describeMachine } from '../interfaces/description.ts';
 
 /** Undefined unless the machine is a sqliteDatabase(). That of `kontiki run` has one writer, and reads through no driver. */

@@ -7,13 +7,24 @@ import { invalid } from '../../../core/base/check-options.ts';
 import { randomId } from '../../../core/base/clock.ts';
 import { logTo } from '../../../core/base/log.ts';
 import { systemClock } from '../../../core/base/system-clock.ts';
+import { CONFIG_DATA } from '../../../core/engine/driver/apply/apply-batch.ts';
+import { startError } from '../../../core/engine/driver/errors.ts';
+import {
+  type Entry,
+  NO_DATA,
+  type NodeId,
+  type SnapshotMeta,
+} from '../../../core/engine/raft/types.ts';
+import { checkIdentity } from '../../../core/engine/storage/identity.ts';
+import type { LogStore } from '../../../core/engine/storage/log-store.ts';
+import type { Inspection } from '../../../core/engine/storage/salvage/inspect.ts';
+import { moveDatabase } from '../../../core/engine/storage/salvage/rewrite.ts';
+import { DATABASE_DIR } from '../../../core/engine/storage/set-aside.ts';
+import { SNAPSHOT_DIR } from '../../../core/engine/storage/snapshots/files.ts';
 import type { MembershipVersion } from '../../../core/members/address-book.ts';
 import { type LineageRecord, successorsOf } from '../../../core/members/lineage.ts';
 import { TOKEN_MARGIN } from '../../../core/members/token-margin.ts';
-import { type Entry, NO_DATA, type NodeId, type SnapshotMeta } from '../../../core/raft/types.ts';
 import { readBriefly } from '../../../core/replica/backup-location.ts';
-import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
-import { startError } from '../../../core/replica/driver/errors.ts';
 import type { StorageRequest } from '../../../core/replica/kinds.ts';
 import { lossReport, type NamedLoss } from '../../../core/replica/loss-report.ts';
 import {
@@ -31,12 +42,6 @@ import {
   salvageStore,
 } from '../../../core/replica/salvage.ts';
 import { peerList } from '../../../core/replica/settings.ts';
-import { checkIdentity } from '../../../core/storage/identity.ts';
-import type { LogStore } from '../../../core/storage/log-store.ts';
-import type { Inspection } from '../../../core/storage/salvage/inspect.ts';
-import { moveDatabase } from '../../../core/storage/salvage/rewrite.ts';
-import { DATABASE_DIR } from '../../../core/storage/set-aside.ts';
-import { SNAPSHOT_DIR } from '../../../core/storage/snapshots/files.ts';
 import { backupPartsOf } from '../backups/location.ts';
 import type { BackupSettings } from '../backups/options.ts';
 import { internalCommandData } from '../formats/envelope.ts';

@@ -2,8 +2,8 @@
 // and a place for the application in the node's reports.
 
 import type { LocalProblem } from '../../../core/base/member-status.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
+import type { AbsentPeers } from '../../../core/engine/driver/driver-types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Propose } from '../../../shared/coordination/host.ts';
 import { ELECTION_PREFIX, requestInfo } from '../../../shared/coordination/locks/lock-list.ts';
 import type { LockTable, QueuedRequest } from '../../../shared/coordination/locks/lock-table.ts';

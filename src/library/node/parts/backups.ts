@@ -2,7 +2,7 @@
 
 import type { CallOptions } from '../../../core/base/call.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { BackupTimes } from '../../../core/replica/backup-policy.ts';
 import { AccessCheck } from '../backups/access-check.ts';
 import type { ScheduleStamp } from '../backups/format.ts';

@@ -1,8 +1,8 @@
 // The part of a node that has its locks, elections and scheduled jobs.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
+import type { AbsentPeers } from '../../../core/engine/driver/driver-types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Propose } from '../../../shared/coordination/host.ts';
 import { Locks } from '../../../shared/coordination/locks/log-locks.ts';
 import type { CreateCalendar } from '../../../shared/coordination/schedules/calendar.ts';

@@ -1,7 +1,7 @@
 // The part of a node that reports its health, from the problems of the other parts.
 
 import type { LocalProblem, ServiceStatus } from '../../../core/base/member-status.ts';
-import type { NodeId, Term } from '../../../core/raft/types.ts';
+import type { NodeId, Term } from '../../../core/engine/raft/types.ts';
 import type { ClusterReport } from '../../../shared/health/report.ts';
 import { type HealthWithVerdict, healthOf, RolloutGate, withVerdict } from '../observed/health.ts';
 import { LeaderListeners } from '../observed/leader-listeners.ts';

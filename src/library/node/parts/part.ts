@@ -3,7 +3,7 @@
 import type { Clock, Random } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { NodeReplica, ReplicaEvents } from '../../../core/replica/replica.ts';
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';

@@ -1,7 +1,7 @@
 // The part of a node that runs transactions, if its state machine has them.
 
-import { isMember } from '../../../core/raft/quorum.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import { isMember } from '../../../core/engine/raft/quorum.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Propose } from '../../../shared/coordination/host.ts';
 import { LeasedReads } from '../transactions/leased-reads.ts';
 import { Writer, type WriterHost } from '../transactions/writer.ts';

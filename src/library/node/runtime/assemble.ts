@@ -1,6 +1,6 @@
 // Creates the parts of a node around its core, gives each its inputs, and lists them.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import { Backups } from '../parts/backups.ts';
 import { Coordination } from '../parts/coordination.ts';

@@ -4,8 +4,8 @@ import { promiseHooks } from 'node:v8';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
 import { Slab } from '../../../core/base/slab.ts';
-import { SESSION_PREFIX } from '../../../core/replica/driver/apply/sessions.ts';
-import type { Machine } from '../../../core/replica/driver/machine.ts';
+import { SESSION_PREFIX } from '../../../core/engine/driver/apply/sessions.ts';
+import type { Machine } from '../../../core/engine/driver/machine.ts';
 import { TypedMachine } from '../machine/typed-machine.ts';
 
 const CALLS = 200;

@@ -1,6 +1,6 @@
 // The settings and services from which a node is assembled.
 
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { NodeReplica, ReplicaEvents } from '../../../core/replica/replica.ts';
 import type { BackupSettings } from '../backups/options.ts';
 import type { ConsistencyParts } from '../consistency/parts.ts';

@@ -3,8 +3,8 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { nextStep } from '../../../core/members/scale-down-plan.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
 import type { DeclaredMembership, NodeReplica } from '../../../core/replica/replica.ts';
 
 /** Resolves to the names of the removed members. The caller must have caught up. */

@@ -1,6 +1,6 @@
 // The bookkeeping of a machine in memory. Values that change with every batch are encoded only when they are read.
 
-import type { BookkeepingChanges } from '../../../core/replica/driver/machine.ts';
+import type { BookkeepingChanges } from '../../../core/engine/driver/machine.ts';
 
 export class Bookkeeping {
   /** The encoded values. A name in `#lazy` is missing or outdated here. */

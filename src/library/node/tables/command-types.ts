@@ -2,7 +2,7 @@
 // same index, so none applies a command that another refuses for its type. Commands and table are stored as JSON.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { TypeList, TypesCommand } from '../formats/table-commands.ts';
 
 /** Immutable. */

@@ -2,8 +2,8 @@
 // that are out of service for one, and the repair. It changes only through the log, so all nodes draw the same conclusions,
 // and these outlast restarts (docs/adr/0015). Commands and table are stored as JSON, so property names are a format.
 
-import { unreachable } from '../../../core/raft/assert.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import { unreachable } from '../../../core/engine/raft/assert.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { ComparisonCommand, Roster, Slice, SliceReport } from '../formats/table-commands.ts';
 
 /** The name of the table in a snapshot. */

@@ -3,7 +3,7 @@
 
 import { jsonCodec, jsonTextOf } from '../../../core/base/json-codec.ts';
 import { mapPaced, type Pace } from '../../../core/base/pace.ts';
-import { crc32c } from '../../../core/wire/crc32c.ts';
+import { crc32c } from '../../../core/engine/wire/crc32c.ts';
 import { SpentKeys, type StoredRun } from './spent-keys.ts';
 
 /** The name of the table in a snapshot. */

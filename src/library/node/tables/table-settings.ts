@@ -1,7 +1,7 @@
 // The services that the replicated tables and a durable machine need from their node.
 
-import type { LogIndex } from '../../../core/raft/types.ts';
-import type { DriverEvents } from '../../../core/replica/driver/driver-types.ts';
+import type { DriverEvents } from '../../../core/engine/driver/driver-types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { ComparisonCommand } from '../formats/table-commands.ts';
 import type { ResultRecorder } from '../interfaces/result-recorder.ts';
 

@@ -4,9 +4,9 @@
 // A transaction runs against the state of one version of the lock, and commits only if that is still the version. Time
 // decides when a waiter takes over, and so only who has to wait.
 
-import { unreachable } from '../../../core/raft/assert.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
+import type { AbsentPeers } from '../../../core/engine/driver/driver-types.ts';
+import { unreachable } from '../../../core/engine/raft/assert.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 
 /** A stored format. `process` is random, so that a restarted node does not inherit the lock. */
 export type WriterId = readonly [node: NodeId, process: number];

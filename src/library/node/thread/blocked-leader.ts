@@ -1,7 +1,7 @@
 // A leader whose service is blocked hands over to a node that still applies entries. Its thread could keep leading, but
 // backups and the snapshots for new members need the service, and its backlog would stop the writes of all nodes.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Replica, ReplicaParts } from '../../../core/replica/replica.ts';
 import type { DurableMachineProxy } from './durable-machine-proxy.ts';
 

@@ -8,8 +8,9 @@ import type {
   ServiceStatus,
   StatusScope,
 } from '../../../core/base/member-status.ts';
-import type { Lineage } from '../../../core/members/lineage.ts';
-import type { StoredBackup } from '../../../core/members/start/choose-backup.ts';
+import type { AbsentPeers } from '../../../core/engine/driver/driver-types.ts';
+import type { LeaseForm } from '../../../core/engine/driver/leases/read-leases.ts';
+import type { BookkeepingChanges } from '../../../core/engine/driver/machine.ts';
 import type {
   Entry,
   History,
@@ -18,15 +19,14 @@ import type {
   NodeId,
   SnapshotMeta,
   Term,
-} from '../../../core/raft/types.ts';
+} from '../../../core/engine/raft/types.ts';
+import type { Lineage } from '../../../core/members/lineage.ts';
+import type { StoredBackup } from '../../../core/members/start/choose-backup.ts';
 import type {
   BackupParts,
   OpenBackupRequest,
   VerifiedBackup,
 } from '../../../core/replica/backup-location.ts';
-import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
-import type { LeaseForm } from '../../../core/replica/driver/leases/read-leases.ts';
-import type { BookkeepingChanges } from '../../../core/replica/driver/machine.ts';
 import type { MemberInfo } from '../../../core/replica/members/members.ts';
 import type { NodeReport } from '../../../core/replica/replica.ts';
 import type { ReplicaOptions } from '../open/open-node.ts';

@@ -1,7 +1,7 @@
 // Lock and schedule tables built from committed entries, in the replica's thread. The state machine lags while the
 // service's event loop is blocked, but a leader must still advance the replicated clock and announce due runs.
 
-import type { Entry, LogId, LogIndex } from '../../../core/raft/types.ts';
+import type { Entry, LogId, LogIndex } from '../../../core/engine/raft/types.ts';
 import { LockClock } from '../../../shared/coordination/locks/lock-clock.ts';
 import { LockTable } from '../../../shared/coordination/locks/lock-table.ts';
 import { applyScheduleCommand } from '../../../shared/coordination/schedules/combined-commands.ts';

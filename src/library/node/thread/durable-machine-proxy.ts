@@ -2,7 +2,7 @@
 // itself (durable-machine-server.ts), so its state may be ahead of this proxy, but never behind.
 
 import type { Clock } from '../../../core/base/clock.ts';
-import { type Entry, type LogId, type LogIndex, ORIGIN } from '../../../core/raft/types.ts';
+import { type Entry, type LogId, type LogIndex, ORIGIN } from '../../../core/engine/raft/types.ts';
 import { isUrgent, runsAlone } from '../formats/envelope.ts';
 import type { DurableFacts, DurableMachineCalls, Names } from './calls.ts';
 import { MachineProxy, ownEntries } from './machine-proxy.ts';

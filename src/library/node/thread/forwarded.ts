@@ -2,9 +2,9 @@
 // the code on the replica's side follow from that.
 
 import type { KontikiError, Outcome } from '../../../core/base/errors.ts';
-import type { LogIndex, Term } from '../../../core/raft/types.ts';
-import type { Driver } from '../../../core/replica/driver/driver.ts';
-import type { ProposalSink, ReadSink } from '../../../core/replica/driver/driver-types.ts';
+import type { Driver } from '../../../core/engine/driver/driver.ts';
+import type { ProposalSink, ReadSink } from '../../../core/engine/driver/driver-types.ts';
+import type { LogIndex, Term } from '../../../core/engine/raft/types.ts';
 import type { Replica } from '../../../core/replica/replica.ts';
 
 interface SinkCall {

@@ -1,7 +1,7 @@
 // The replica's log as the service's thread sees it. Continuous backup reads every applied entry, and each query blocks
 // this thread, so entries are kept as they pass, and others are fetched many at a time.
 
-import type { Entry, History, LogIndex } from '../../../core/raft/types.ts';
+import type { Entry, History, LogIndex } from '../../../core/engine/raft/types.ts';
 import type { ReplicaThread } from './calls.ts';
 
 export class LogProxy {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ORIGIN } from '../../../core/raft/types.ts';
+import { ORIGIN } from '../../../core/engine/raft/types.ts';
 import type { MachineCalls, Names } from './calls.ts';
 import { MachineProxy } from './machine-proxy.ts';
 import type { RpcChannel } from './rpc.ts';

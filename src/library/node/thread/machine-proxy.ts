@@ -1,9 +1,9 @@
 // A proxy for the state machine in the replica's thread. Its answers are delayed for as long as the service's event
 // loop is blocked; meanwhile the log keeps growing normally.
 
-import type { Entry, LogId } from '../../../core/raft/types.ts';
-import { ORIGIN } from '../../../core/raft/types.ts';
-import type { BookkeepingChanges, Machine } from '../../../core/replica/driver/machine.ts';
+import type { BookkeepingChanges, Machine } from '../../../core/engine/driver/machine.ts';
+import type { Entry, LogId } from '../../../core/engine/raft/types.ts';
+import { ORIGIN } from '../../../core/engine/raft/types.ts';
 import type { MachineCalls, Names } from './calls.ts';
 import { ownBytes, type RpcChannel } from './rpc.ts';
 import { readRemoteStream, type SnapshotStreams } from './snapshot-stream.ts';

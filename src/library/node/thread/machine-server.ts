@@ -1,8 +1,8 @@
 // Serves the state machine in the service's thread to a replica in the worker thread.
 
 import type { Clock } from '../../../core/base/clock.ts';
-import type { Entry, LogId } from '../../../core/raft/types.ts';
-import type { BookkeepingChanges, Machine } from '../../../core/replica/driver/machine.ts';
+import type { BookkeepingChanges, Machine } from '../../../core/engine/driver/machine.ts';
+import type { Entry, LogId } from '../../../core/engine/raft/types.ts';
 import type { MachineCalls, Names, ReplicaCalls, StoredState } from './calls.ts';
 import type { RpcChannel } from './rpc.ts';
 import { readRemoteStream, SnapshotStreams } from './snapshot-stream.ts';

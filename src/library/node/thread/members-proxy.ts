@@ -1,7 +1,7 @@
 // Proxies for the member list of a replica that runs in a worker thread.
 
 import { onAbort, type Signal } from '../../../core/base/abort.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type {
   AddOptions,
   MemberCalls,

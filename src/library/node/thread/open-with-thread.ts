@@ -3,7 +3,7 @@
 import { onAbort } from '../../../core/base/abort.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
 import { logTo } from '../../../core/base/log.ts';
-import { startError } from '../../../core/replica/driver/errors.ts';
+import { startError } from '../../../core/engine/driver/errors.ts';
 import type { ReplicaEvents } from '../../../core/replica/replica.ts';
 import { ELECTION_MS, peerList, REQUEST_TIMEOUT_MS } from '../../../core/replica/settings.ts';
 import { describeMachine } from '../interfaces/description.ts';

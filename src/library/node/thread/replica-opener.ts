@@ -1,7 +1,7 @@
 // Opens a node's storage in the worker thread, and then hands the calls over to a ReplicaServer.
 
 import type { Log } from '../../../core/base/log.ts';
-import { startError } from '../../../core/replica/driver/errors.ts';
+import { startError } from '../../../core/engine/driver/errors.ts';
 import type { ReplicaParts } from '../../../core/replica/replica.ts';
 import { importPartsOf } from '../backups/import-parts.ts';
 import { openReplica, type ReplicaOptions, type Surroundings } from '../open/open-node.ts';

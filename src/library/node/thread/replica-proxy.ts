@@ -3,7 +3,8 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import { endedError, KontikiError, type Outcome } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
-import type { Lineage } from '../../../core/members/lineage.ts';
+import type { AbsentPeers } from '../../../core/engine/driver/driver-types.ts';
+import type { ClosingSnapshot } from '../../../core/engine/driver/machine.ts';
 import type {
   Configuration,
   Entry,
@@ -11,9 +12,8 @@ import type {
   LogIndex,
   NodeId,
   Term,
-} from '../../../core/raft/types.ts';
-import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
-import type { ClosingSnapshot } from '../../../core/replica/driver/machine.ts';
+} from '../../../core/engine/raft/types.ts';
+import type { Lineage } from '../../../core/members/lineage.ts';
 import type { MemberChange } from '../../../core/replica/members/changes.ts';
 import type { MemberCalls } from '../../../core/replica/members/members.ts';
 import type {

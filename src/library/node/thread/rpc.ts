@@ -1,7 +1,7 @@
 // RPC between two threads. The calls and answers that gather until a flush are sent as one message, in order.
 
 import { KontikiError, messageOf, type Outcome } from '../../../core/base/errors.ts';
-import { HalfAppliedError } from '../../../core/replica/driver/errors.ts';
+import { HalfAppliedError } from '../../../core/engine/driver/errors.ts';
 
 type Call = (...args: unknown[]) => unknown;
 type Arguments<Call> = Call extends (...args: infer Args) => unknown ? Args : never;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { stoppedError } from '../../../core/base/errors.ts';
-import { type Entry, NO_DATA } from '../../../core/raft/types.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
+import { type Entry, NO_DATA } from '../../../core/engine/raft/types.ts';
 import { SessionCallers } from './session-callers.ts';
 
 function entryOf(session: number, sequence: number): Entry {

@@ -2,8 +2,8 @@
 // two messages later, and alone answers a command that was refused or had been applied before.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { Entry, LogIndex, SessionId, Term } from '../../../core/raft/types.ts';
-import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { ProposalSink } from '../../../core/engine/driver/driver-types.ts';
+import type { Entry, LogIndex, SessionId, Term } from '../../../core/engine/raft/types.ts';
 
 export class SessionCallers {
   /** The newest attempt of each command that has no answer. */

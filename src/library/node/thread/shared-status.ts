@@ -1,8 +1,8 @@
 // The replica's status in shared memory. A node whose event loop was blocked sees the current leader at once, instead
 // of the last one that it had a message about.
 
-import type { NodeId, Term } from '../../../core/raft/types.ts';
-import { LEASE_CELL_BYTES, LeaseCell } from '../../../core/replica/driver/leases/lease-cell.ts';
+import { LEASE_CELL_BYTES, LeaseCell } from '../../../core/engine/driver/leases/lease-cell.ts';
+import type { NodeId, Term } from '../../../core/engine/raft/types.ts';
 
 /** Clocks that both threads read alike. */
 export interface SharedClocks {

@@ -2,7 +2,7 @@
 // do not wait for the leader's own transactions.
 
 import type { Clock } from '../../../core/base/clock.ts';
-import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
+import type { AbsentPeers } from '../../../core/engine/driver/driver-types.ts';
 import { type LockCommand, releasesOfAbsent, type WriteLock } from '../tables/write-lock.ts';
 
 interface AbsentWritersHost {

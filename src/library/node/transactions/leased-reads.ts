@@ -1,6 +1,6 @@
 // Decides in the service's thread whether the node's read lease spares a read its barrier.
 
-import type { LogId } from '../../../core/raft/types.ts';
+import type { LogId } from '../../../core/engine/raft/types.ts';
 import type { NodeDriver } from '../../../core/replica/replica.ts';
 
 interface AppliedState {

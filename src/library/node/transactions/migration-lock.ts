@@ -7,8 +7,8 @@
 import { every, pause, type Timer, waitAtMost } from '../../../core/base/clock.ts';
 import { endedError, KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
 import { ownError } from '../../../core/base/own-error.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
+import type { AbsentPeers } from '../../../core/engine/driver/driver-types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { requestInfo } from '../../../shared/coordination/locks/lock-list.ts';
 import type { LockCommand, LockTable } from '../../../shared/coordination/locks/lock-table.ts';
 import { ANNOUNCED_RECONNECT_MS } from '../tables/write-lock.ts';

@@ -4,7 +4,7 @@ import { onAbort } from '../../../core/base/abort.ts';
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import { ownError } from '../../../core/base/own-error.ts';
-import { assert } from '../../../core/raft/assert.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
 import type { Draft } from '../interfaces/transaction-engine.ts';
 import { abortedError, type Request } from './request.ts';
 

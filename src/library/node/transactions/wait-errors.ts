@@ -1,7 +1,7 @@
 // Explains why a transaction has not got the write lock.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { WriteLock } from '../tables/write-lock.ts';
 
 /** A transaction that has waited for this many batches of its own node is late from overload, not from a slow holder. */

@@ -1,9 +1,9 @@
 // Announces the version of this node's state machine, and checks that all members support a command's version.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import { NO_NODE } from '../../../core/raft/types.ts';
-import { IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
+import { IGNORING_SINK } from '../../../core/engine/driver/driver-types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
 import { internalCommandData } from '../formats/envelope.ts';
 import type { NodeTables } from '../tables/node-tables.ts';

@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
-import { refusalError } from '../../../core/replica/driver/errors.ts';
+import { refusalError } from '../../../core/engine/driver/errors.ts';
 import type { SessionTarget } from '../calls/session-client.ts';
 import { contentOf, type UserCommand } from '../formats/envelope.ts';
 import type { VersionAnnouncer } from './version-announcer.ts';

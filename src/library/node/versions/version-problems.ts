@@ -4,7 +4,7 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import type { NewerState } from '../tables/state-version.ts';
 

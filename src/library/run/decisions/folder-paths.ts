@@ -1,7 +1,7 @@
 // Rule 32: compares the members' paths of --dir. An application that stores that path would write outside its folder on a
 // node with another one.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Place, Roster } from './roster.ts';
 
 /** The cluster format from which the roster has the launchers' places. */

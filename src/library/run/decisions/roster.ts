@@ -1,7 +1,7 @@
 // The replicated record of the launchers and their releases, and its changes. It is stored as JSON, so the property names
 // are a format. The numbers of rules are those of docs/internals/run.md.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { FailedStart, ReleaseFailure } from '../../../shared/health/application.ts';
 
 const FAILED_RELEASES_MAX = 5;

@@ -1,7 +1,7 @@
 // Describes the application for the verdict, `kontiki status` and the console.
 
 import type { LocalProblem } from '../../../core/base/member-status.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { ApplicationFacts } from '../../../shared/health/application.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import { misplacedMembers } from '../decisions/folder-paths.ts';

@@ -1,7 +1,7 @@
 // Rule 19: probes the client ports of the other launchers, and records in the roster which ones this node can't reach.
 
 import type { Clock } from '../../../core/base/clock.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { formatAddress, hostOf } from '../../../core/transport/address.ts';
 import type { Candidate } from '../../node/parts/application-port.ts';
 import { type Address, type Roster, reporting } from '../decisions/roster.ts';

@@ -9,7 +9,7 @@ import {
   type UnreadyReason,
 } from '../../../core/base/launcher-status.ts';
 import type { ReceivedStatus } from '../../../core/base/member-status.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { ApplicationFacts, FailedStart } from '../../../shared/health/application.ts';
 import type {
   ApplicationReporter,

@@ -1,6 +1,6 @@
 // Rule 38: refuses a batch before it fills a disk. A node without room for its log ends, and can't start again.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { RunNode, RunState } from '../state/run-state.ts';
 
 /** The free bytes of a member's disk. A new object is a new measurement. */

@@ -1,7 +1,7 @@
 // Logs where the application serves, and why it stops.
 
 import type { Log } from '../../../core/base/log.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Roster, Serving } from '../decisions/roster.ts';
 import { type SuccessionFacts, takesOver } from '../decisions/succession.ts';
 

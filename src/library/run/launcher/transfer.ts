@@ -1,7 +1,7 @@
 // Moves the application to the node that an operator has chosen. That node takes over as one with a new release does.
 
 import { pause, waitAtMost } from '../../../core/base/clock.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { ApplicationNode, ApplicationStatus } from '../../../shared/health/application.ts';
 import { choosing, type Roster, type RosterChange } from '../decisions/roster.ts';
 import { ELECTION, type EpochParts, leaseMsOf } from './epoch.ts';

@@ -2,7 +2,7 @@
 // (drafts.ts) comes after them, and is never committed. After an error of this node's own disk, every call throws.
 
 import { KontikiError, messageOf, stoppedError } from '../../../core/base/errors.ts';
-import { assert } from '../../../core/raft/assert.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
 import type { RecordChanges } from '../../node/interfaces/durable-state-machine.ts';
 import type { Connection } from '../engine/connection.ts';
 import { failureOf, isDamage } from '../engine/failures.ts';

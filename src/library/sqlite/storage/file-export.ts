@@ -5,7 +5,7 @@ import { statfsSync } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KontikiError, messageOf, stoppedError } from '../../../core/base/errors.ts';
-import { spareBytesOf } from '../../../core/storage/disk.ts';
+import { spareBytesOf } from '../../../core/engine/storage/disk.ts';
 import { isDamage } from '../engine/failures.ts';
 import { type NativeDatabase, sqlite } from '../native.ts';
 import { type ClearFreePages, freePagesOf } from './free-pages.ts';

@@ -1,6 +1,6 @@
 // The public view of the cluster's locks and elections, and the names under which they are stored.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { LockTable, QueuedRequest } from './lock-table.ts';
 
 export interface LockInfo {

@@ -6,8 +6,8 @@
 // time at the same index, and a leader change neither extends nor shortens a TTL.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import { assert } from '../../../core/raft/assert.ts';
-import type { LogIndex, Term } from '../../../core/raft/types.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
+import type { LogIndex, Term } from '../../../core/engine/raft/types.ts';
 import { imageLines } from './lock-image.ts';
 
 /** The most that one command may advance the replicated clock. */

@@ -1,7 +1,7 @@
 // Commands that do the work of several in one log entry, so that a run needs only its claim and its result. They are
 // stored as JSON, so property names are a format.
 
-import type { LogId, NodeId } from '../../../core/raft/types.ts';
+import type { LogId, NodeId } from '../../../core/engine/raft/types.ts';
 import type { Fence, LockClaim, LockTable } from '../locks/lock-table.ts';
 import type { DueCommand, EndCommand, ScheduleCommand } from './commands.ts';
 import { isRecorded } from './run-queue.ts';

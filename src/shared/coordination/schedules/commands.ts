@@ -1,6 +1,6 @@
 // The commands that change the schedule table. They are stored as JSON in the log, so property names are a format.
 
-import type { LogIndex, NodeId, Term } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId, Term } from '../../../core/engine/raft/types.ts';
 import type { Definition, RunEnd, RunOutcome, RunStart, Stored } from './state.ts';
 
 export type ScheduleCommand =

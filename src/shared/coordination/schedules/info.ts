@@ -1,7 +1,7 @@
 // The public views of a schedule and its history: plain data, copied out of the table.
 
 import { wrongValue } from '../../../core/base/check-options.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { CreateCalendar } from './calendar.ts';
 import {
   type Attempt,

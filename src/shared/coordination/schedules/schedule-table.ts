@@ -3,7 +3,7 @@
 // which node.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import type { NodeId, Term } from '../../../core/raft/types.ts';
+import type { NodeId, Term } from '../../../core/engine/raft/types.ts';
 import type { Fence } from '../locks/lock-table.ts';
 import {
   type BeginCommand,

@@ -3,7 +3,7 @@
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import { utf8Of } from '../../../core/base/utf8.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 
 export interface Definition {
   readonly cron: string;

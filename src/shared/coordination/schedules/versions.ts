@@ -1,7 +1,7 @@
 // Chooses a schedule's definition while nodes run different releases. The definition that appeared last is in effect for
 // as long as a worker has it. A node that restarts with a known definition changes nothing, so the choice is stable.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { RegisterCommand } from './commands.ts';
 import { type Definition, isSameDefinition, type Schedule, type Version } from './state.ts';
 

@@ -4,8 +4,8 @@
 // Workers send no heartbeats, so that an idle cluster writes nothing. While it matters whether they are alive, the
 // leader proposes roll calls (roll-calls.ts), and a worker that misses several is removed.
 
-import { assert } from '../../../core/raft/assert.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { NewWorker, WorkerId } from './commands.ts';
 import type { Schedule } from './state.ts';
 

@@ -1,9 +1,9 @@
 // A machine that runs one node of the careless application, under a supervisor that restarts it.
 
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import type { Transport } from '../../../core/engine/wire/transport.ts';
 import { openOn } from '../../../core/replica/directory-storage.ts';
-import type { Transport } from '../../../core/transport/transport.ts';
 import { openNode } from '../../../library/node/open/open-node.ts';
 import type { AddressedNetwork } from '../environment/addressed-network.ts';
 import { SimDisk } from '../environment/sim-disk.ts';

@@ -2,7 +2,7 @@
 // a client was told would never be applied.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { Entry, LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { Entry, LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { Judge } from '../oracles/judge.ts';
 
 export function isNotApplied(error: unknown): error is KontikiError {

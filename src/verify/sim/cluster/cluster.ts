@@ -2,14 +2,14 @@
 // clients.ts decide when.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { RaftConfig } from '../../../core/raft/config.ts';
-import type { Input } from '../../../core/raft/io.ts';
-import type { TraceEvent } from '../../../core/raft/trace.ts';
-import type { Configuration, NodeId } from '../../../core/raft/types.ts';
-import type { CreateCore } from '../../../core/replica/driver/driver-types.ts';
-import type { Identity, LogStore } from '../../../core/storage/log-store.ts';
-import type { Loss } from '../../../core/storage/memory/inode.ts';
-import { openLogStore } from '../../../core/storage/open.ts';
+import type { CreateCore } from '../../../core/engine/driver/driver-types.ts';
+import type { RaftConfig } from '../../../core/engine/raft/config.ts';
+import type { Input } from '../../../core/engine/raft/io.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
+import type { Configuration, NodeId } from '../../../core/engine/raft/types.ts';
+import type { Identity, LogStore } from '../../../core/engine/storage/log-store.ts';
+import type { Loss } from '../../../core/engine/storage/memory/inode.ts';
+import { openLogStore } from '../../../core/engine/storage/open.ts';
 import { SimDisk } from '../environment/sim-disk.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
 import type { Judge } from '../oracles/judge.ts';

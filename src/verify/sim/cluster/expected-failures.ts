@@ -1,9 +1,9 @@
 // Decides whether a node's stop, or its refusal to start, is an expected result of an injected fault.
 
 import { causesOf, KontikiError } from '../../../core/base/errors.ts';
-import { isRemoval } from '../../../core/replica/driver/errors.ts';
-import { isRemovalReason } from '../../../core/storage/data-loss-marker.ts';
-import { StorageError } from '../../../core/storage/log-store.ts';
+import { isRemoval } from '../../../core/engine/driver/errors.ts';
+import { isRemovalReason } from '../../../core/engine/storage/data-loss-marker.ts';
+import { StorageError } from '../../../core/engine/storage/log-store.ts';
 import type { Member } from './member.ts';
 
 /** An unfinished snapshot file. A node loses nothing without it. */

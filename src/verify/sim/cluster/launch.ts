@@ -2,13 +2,13 @@
 // start a Replica or a whole node (`Workload.launch`).
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { RaftConfig } from '../../../core/raft/config.ts';
-import type { Configuration } from '../../../core/raft/types.ts';
-import { Driver } from '../../../core/replica/driver/driver.ts';
-import type { CreateCore } from '../../../core/replica/driver/driver-types.ts';
+import { Driver } from '../../../core/engine/driver/driver.ts';
+import type { CreateCore } from '../../../core/engine/driver/driver-types.ts';
+import type { RaftConfig } from '../../../core/engine/raft/config.ts';
+import type { Configuration } from '../../../core/engine/raft/types.ts';
+import type { Identity, LogStore } from '../../../core/engine/storage/log-store.ts';
+import type { DamagedStore } from '../../../core/engine/storage/set-aside.ts';
 import type { ReplicaParts } from '../../../core/replica/replica.ts';
-import type { Identity, LogStore } from '../../../core/storage/log-store.ts';
-import type { DamagedStore } from '../../../core/storage/set-aside.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
 import type { Plan } from '../types.ts';
 import type { Workload } from '../workloads/workload.ts';

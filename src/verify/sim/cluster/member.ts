@@ -2,10 +2,10 @@
 // production code, with a simulated clock, disk, network and random source.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import type { Driver } from '../../../core/replica/driver/driver.ts';
-import type { Machine } from '../../../core/replica/driver/machine.ts';
-import type { Transport } from '../../../core/transport/transport.ts';
+import type { Driver } from '../../../core/engine/driver/driver.ts';
+import type { Machine } from '../../../core/engine/driver/machine.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
+import type { Transport } from '../../../core/engine/wire/transport.ts';
 import type { SimDisk } from '../environment/sim-disk.ts';
 import type { NodeShadow } from '../oracles/node-shadow.ts';
 import type { Process } from '../time/process.ts';

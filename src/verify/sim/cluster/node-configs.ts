@@ -1,6 +1,6 @@
 // The configuration of each node, as an operator wrote it when installing the node. It is rarely updated afterwards.
 
-import type { ConfigChange, NodeId } from '../../../core/raft/types.ts';
+import type { ConfigChange, NodeId } from '../../../core/engine/raft/types.ts';
 import type { MemberChange } from '../../../core/replica/members/changes.ts';
 import type { Settings } from '../../../core/replica/settings.ts';
 import { Prng } from '../time/prng.ts';

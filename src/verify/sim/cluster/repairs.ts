@@ -1,8 +1,8 @@
 // Observes automatic repairs (replica/repair.ts): checks the moment at which a node gives up its files, and resets the
 // reference model for the new replica.
 
-import type { Configuration } from '../../../core/raft/types.ts';
-import { openDamagedStore, type RepairableStore } from '../../../core/storage/set-aside.ts';
+import type { Configuration } from '../../../core/engine/raft/types.ts';
+import { openDamagedStore, type RepairableStore } from '../../../core/engine/storage/set-aside.ts';
 import { hasVote } from '../oracles/quorums.ts';
 import type { Shadow } from '../oracles/shadow.ts';
 import type { Process } from '../time/process.ts';

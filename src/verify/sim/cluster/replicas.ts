@@ -3,9 +3,9 @@
 
 import { LIBRARY_WORDING } from '../../../core/base/advice/wording.ts';
 import { randomId } from '../../../core/base/clock.ts';
+import type { ProposalSink, ReadSink } from '../../../core/engine/driver/driver-types.ts';
+import type { ConfigChange, NodeId } from '../../../core/engine/raft/types.ts';
 import { EMPTY_CONFIG } from '../../../core/members/address-book.ts';
-import type { ConfigChange, NodeId } from '../../../core/raft/types.ts';
-import type { ProposalSink, ReadSink } from '../../../core/replica/driver/driver-types.ts';
 import type { RepairParts } from '../../../core/replica/repair.ts';
 import { Replica, type ReplicaParts } from '../../../core/replica/replica.ts';
 import { peerList } from '../../../core/replica/settings.ts';

@@ -1,6 +1,6 @@
 // Draws the Raft settings that all nodes of a run share, and the properties of single nodes.
 
-import { DEFAULTS, type RaftConfig } from '../../../core/raft/config.ts';
+import { DEFAULTS, type RaftConfig } from '../../../core/engine/raft/config.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Plan } from '../types.ts';
 

@@ -2,10 +2,10 @@
 
 import { LIBRARY_WORDING } from '../../../core/base/advice/wording.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import { openDamagedStore } from '../../../core/engine/storage/set-aside.ts';
+import type { Transport } from '../../../core/engine/wire/transport.ts';
 import { openOn } from '../../../core/replica/directory-storage.ts';
-import { openDamagedStore } from '../../../core/storage/set-aside.ts';
-import type { Transport } from '../../../core/transport/transport.ts';
 import { type NoMachine, noMachine } from '../../../library/node/interfaces/no-machine.ts';
 import { openNode } from '../../../library/node/open/open-node.ts';
 import type { KontikiNode } from '../../../library/node/runtime/node.ts';

@@ -4,7 +4,7 @@
 // - a retired machine changes no voter, and writes go on when it is switched off again;
 // - every acknowledged write stays.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { ScriptedRun } from '../scripted-run.ts';
 import { Prng } from '../time/prng.ts';
 import type { Plan, SimResult, SimulateOptions } from '../types.ts';

@@ -2,9 +2,9 @@
 // ends accept each other's identity. The memory transport (transport/memory.ts) decides which links are up; the
 // messages travel over the simulated network, with its faults.
 
-import type { Message } from '../../../core/raft/messages.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import { MemoryNetwork, type MemoryTransportOptions } from '../../../core/transport/memory.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import type { PeerAddress } from '../../../core/engine/wire/introduction.ts';
 import type {
   Answer,
   Doorkeeper,
@@ -12,8 +12,8 @@ import type {
   PeerLink,
   Transport,
   TransportEvents,
-} from '../../../core/transport/transport.ts';
-import type { PeerAddress } from '../../../core/wire/introduction.ts';
+} from '../../../core/engine/wire/transport.ts';
+import { MemoryNetwork, type MemoryTransportOptions } from '../../../core/transport/memory.ts';
 import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';
 import type { SimNetwork } from './sim-network.ts';

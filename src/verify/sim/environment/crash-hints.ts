@@ -3,8 +3,8 @@
 // Unless the run has a single fault, hints are also late, missing at some peers,
 // or false, and some nodes get none.
 
-import type { NodeId } from '../../../core/raft/types.ts';
-import { WIRE_VERSION } from '../../../core/wire/message.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import { WIRE_VERSION } from '../../../core/engine/wire/message.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';

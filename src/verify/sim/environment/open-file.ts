@@ -1,8 +1,8 @@
 // A handle to a file of the simulated disk, valid until it is closed.
 
-import type { DiskFile, Done, Path } from '../../../core/storage/disk.ts';
-import { StorageError } from '../../../core/storage/log-store.ts';
-import type { MemoryInode } from '../../../core/storage/memory/inode.ts';
+import type { DiskFile, Done, Path } from '../../../core/engine/storage/disk.ts';
+import { StorageError } from '../../../core/engine/storage/log-store.ts';
+import type { MemoryInode } from '../../../core/engine/storage/memory/inode.ts';
 import type { Process } from '../time/process.ts';
 import type { SimDisk } from './sim-disk.ts';
 

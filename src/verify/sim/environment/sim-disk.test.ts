@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Disk, DiskFile } from '../../../core/storage/disk.ts';
-import { MemoryTree } from '../../../core/storage/memory/tree.ts';
+import type { Disk, DiskFile } from '../../../core/engine/storage/disk.ts';
+import { MemoryTree } from '../../../core/engine/storage/memory/tree.ts';
 import { Prng } from '../time/prng.ts';
 import { Process } from '../time/process.ts';
 import { World } from '../time/world.ts';

@@ -2,11 +2,15 @@
 // that survive a power loss, and completes each operation as a simulation event. It is separate from storage's memory
 // disk so that a log write costs only one callback.
 
-import { assert } from '../../../core/raft/assert.ts';
-import type { Disk, DiskFile, DiskLock, Done, Path } from '../../../core/storage/disk.ts';
-import { StorageError } from '../../../core/storage/log-store.ts';
-import { type Loss, type MemoryInode, SECTOR_BYTES } from '../../../core/storage/memory/inode.ts';
-import { type CrashTraces, MemoryTree } from '../../../core/storage/memory/tree.ts';
+import { assert } from '../../../core/engine/raft/assert.ts';
+import type { Disk, DiskFile, DiskLock, Done, Path } from '../../../core/engine/storage/disk.ts';
+import { StorageError } from '../../../core/engine/storage/log-store.ts';
+import {
+  type Loss,
+  type MemoryInode,
+  SECTOR_BYTES,
+} from '../../../core/engine/storage/memory/inode.ts';
+import { type CrashTraces, MemoryTree } from '../../../core/engine/storage/memory/tree.ts';
 import { mix32, type Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import { OPERATION_US, OpenFile } from './open-file.ts';

@@ -2,13 +2,13 @@
 // losing everything in flight. Duplicates, reordering and corruption go beyond TCP, and must be survived too.
 
 import { Slab } from '../../../core/base/slab.ts';
-import type { Message } from '../../../core/raft/messages.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import { ByteWriter, WireError } from '../../../core/engine/wire/bytes.ts';
+import { FrameSplitter } from '../../../core/engine/wire/frame.ts';
+import { decodeMessages, encodeMessages, WIRE_VERSION } from '../../../core/engine/wire/message.ts';
+import type { Transport } from '../../../core/engine/wire/transport.ts';
 import { messageBytes } from '../../../core/transport/message-size.ts';
-import type { Transport } from '../../../core/transport/transport.ts';
-import { ByteWriter, WireError } from '../../../core/wire/bytes.ts';
-import { FrameSplitter } from '../../../core/wire/frame.ts';
-import { decodeMessages, encodeMessages, WIRE_VERSION } from '../../../core/wire/message.ts';
 import { mix32, type Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';

@@ -16,8 +16,8 @@ import {
   type LogIndex,
   NO_NODE,
   type NodeId,
-} from '../../../core/raft/types.ts';
-import { MemoryTree } from '../../../core/storage/memory/tree.ts';
+} from '../../../core/engine/raft/types.ts';
+import { MemoryTree } from '../../../core/engine/storage/memory/tree.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';
 import type { DurablePast } from '../oracles/crash-states.ts';

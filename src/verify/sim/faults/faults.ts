@@ -1,10 +1,10 @@
 // Injects the scheduled faults, and records and counts each one that happened. A fault that would destroy the last good
 // copy of committed data is skipped.
 
-import type { Message } from '../../../core/raft/messages.ts';
-import type { TraceEvent } from '../../../core/raft/trace.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { Loss } from '../../../core/storage/memory/inode.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import type { Loss } from '../../../core/engine/storage/memory/inode.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';

@@ -1,6 +1,6 @@
 // Named plans, for comparable runs: `kontiki sim --plan usual`. Each seed still draws its own faults and their rates.
 
-import { BATCH_BYTES_TARGET } from '../../../core/storage/open.ts';
+import { BATCH_BYTES_TARGET } from '../../../core/engine/storage/open.ts';
 import { SINGLE_FAULTS } from '../single/plan.ts';
 import {
   CLIENT_FAULT_CLASSES,

@@ -1,7 +1,7 @@
 // Network faults: partitions into halves, an isolated node, ring and bridge topologies, one-way cuts, flapping links,
 // and clogged links that hold messages back and then deliver them all at once.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
 import type { Prng } from '../time/prng.ts';
 import type { World } from '../time/world.ts';

@@ -1,13 +1,13 @@
 // The simulated operator: adds and removes nodes, replaces dead ones and transfers leadership. It acts on a leader's
 // report, which may be stale.
 
+import type { ProposalSink, ReadSink } from '../../../core/engine/driver/driver-types.ts';
 import {
   type ConfigChange,
   type Configuration,
   NO_DATA,
   type NodeId,
-} from '../../../core/raft/types.ts';
-import type { ProposalSink, ReadSink } from '../../../core/replica/driver/driver-types.ts';
+} from '../../../core/engine/raft/types.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';

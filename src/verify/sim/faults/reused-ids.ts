@@ -5,9 +5,9 @@
 // Earlier requests never reach the emptied node. The built-in transports drop them with their connection, and a leader
 // that has missed the removal refuses the new replica id (docs/adr/0013).
 
-import type { Message } from '../../../core/raft/messages.ts';
-import { membersOf } from '../../../core/raft/quorum.ts';
-import type { ConfigChange, NodeId } from '../../../core/raft/types.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
+import { membersOf } from '../../../core/engine/raft/quorum.ts';
+import type { ConfigChange, NodeId } from '../../../core/engine/raft/types.ts';
 import type { Member } from '../cluster/member.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
 import type { Prng } from '../time/prng.ts';

@@ -1,9 +1,9 @@
 // Draws a run's plan from its seed: cluster size, settings, fault classes and their rates. A tenth of the seeds have no
 // faults and a quarter have one class only, because one fault can mask the effect of another (swarm testing).
 
-import { DEFAULTS } from '../../../core/raft/config.ts';
-import { LIMITS } from '../../../core/replica/driver/driver-types.ts';
-import { BATCH_BYTES_TARGET } from '../../../core/storage/open.ts';
+import { LIMITS } from '../../../core/engine/driver/driver-types.ts';
+import { DEFAULTS } from '../../../core/engine/raft/config.ts';
+import { BATCH_BYTES_TARGET } from '../../../core/engine/storage/open.ts';
 import { drawServerPlan, runsServers, withinServerLimits } from '../server/plan.ts';
 import { drawSinglePlan, isOfService } from '../single/plan.ts';
 import { Prng } from '../time/prng.ts';

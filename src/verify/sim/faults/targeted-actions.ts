@@ -1,8 +1,8 @@
 // The actions of targeted faults (targeted-faults.ts). They start in the middle of a step: links are cut at once, before the
 // step's messages leave, and all other actions wait for the end of the current event.
 
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { Loss } from '../../../core/storage/memory/inode.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import type { Loss } from '../../../core/engine/storage/memory/inode.ts';
 import type { Member } from '../cluster/member.ts';
 import type { Prng } from '../time/prng.ts';
 import type { FaultParts } from './faults.ts';

@@ -3,8 +3,8 @@
 // that node; Figure 8 of the Raft paper and the membership bug of 2015 need this timing. Trigger and action are drawn
 // at random, so unforeseen combinations occur too.
 
-import type { TraceEvent } from '../../../core/raft/trace.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Prng } from '../time/prng.ts';
 
 /** The Raft events that can trigger a targeted fault. */

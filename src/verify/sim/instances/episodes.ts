@@ -1,7 +1,7 @@
 // Platform events for a service of instances: scaling, rollouts, crashes and partitions. Each starts from a stable
 // cluster.
 
-import { majority } from '../../../core/raft/quorum.ts';
+import { majority } from '../../../core/engine/raft/quorum.ts';
 import type { Prng } from '../time/prng.ts';
 import type { InstanceFaultClass } from '../types.ts';
 import { expectTakeover, isolatedReplicas, pausedHolder, rejectedPort } from './lease-episodes.ts';

@@ -1,7 +1,7 @@
 // Writes with idempotency keys, from all processes of a service. Any process may retry the write of another one.
 
 import { type Clock, pause } from '../../../core/base/clock.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { KeyedOutcome, type KeyedOutcomeParts } from '../oracles/keyed-outcome.ts';
 import { Prng } from '../time/prng.ts';
 

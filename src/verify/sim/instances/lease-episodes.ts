@@ -1,6 +1,6 @@
 // Platform events in which only the lease in the checkpoint store keeps running instances from forming two clusters.
 
-import { majority } from '../../../core/raft/quorum.ts';
+import { majority } from '../../../core/engine/raft/quorum.ts';
 import { isHeld, type Lock } from '../../../shared/coordination/locks/lock.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Platform } from './platform.ts';

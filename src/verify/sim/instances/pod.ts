@@ -3,8 +3,8 @@
 import { type Clock, pause } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Logger } from '../../../core/base/log.ts';
+import type { Answer, GuardedTransport } from '../../../core/engine/wire/transport.ts';
 import type { TransportRequest } from '../../../core/replica/kinds.ts';
-import type { Answer, GuardedTransport } from '../../../core/transport/transport.ts';
 import type { InstanceOptions } from '../../../library/instances/base/options.ts';
 import { openInstance } from '../../../library/instances/open/open-instance.ts';
 import type {

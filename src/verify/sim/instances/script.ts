@@ -3,8 +3,8 @@
 
 import { pause } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
+import type { GuardedTransport } from '../../../core/engine/wire/transport.ts';
 import type { TransportRequest } from '../../../core/replica/kinds.ts';
-import type { GuardedTransport } from '../../../core/transport/transport.ts';
 import { openClient } from '../../../library/instances/open/open-client.ts';
 import type { KontikiNode } from '../../../library/node/runtime/node.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';

@@ -1,6 +1,6 @@
 // The invariants of a service of instances, which hold under all platform events.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { isHeld, type Lock } from '../../../shared/coordination/locks/lock.ts';
 import type { ScheduledRun } from '../../../shared/coordination/schedules/definition.ts';
 import { AppliedTable } from '../cluster/applied.ts';

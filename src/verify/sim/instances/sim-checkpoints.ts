@@ -1,7 +1,7 @@
 // A simulated checkpoint store. A call may take effect although it fails, and even after its process has died or given
 // up on it.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import {
   decodeLease,
   type LeaseRecord,

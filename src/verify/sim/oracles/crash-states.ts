@@ -7,7 +7,7 @@ import type {
   PersistentState,
   SnapshotMeta,
   Term,
-} from '../../../core/raft/types.ts';
+} from '../../../core/engine/raft/types.ts';
 import { chain, type ShadowLog } from './shadow-log.ts';
 
 export interface Vote {

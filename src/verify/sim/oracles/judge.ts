@@ -1,6 +1,6 @@
 // Collects property checks and violations. Only the first violation is kept, because later ones follow from it.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Explanation } from '../../check/explain.ts';
 import type { World } from '../time/world.ts';
 import type { FaultClass, Violation } from '../types.ts';

@@ -2,7 +2,7 @@
 // no effect as long as every call was answered `not-applied`.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import type { Judge } from './judge.ts';
 

@@ -1,7 +1,7 @@
 // Checks the read barrier: a replica that may answer from its local state has every write that was acknowledged
 // before its data directory was created.
 
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import type { Judge } from './judge.ts';
 

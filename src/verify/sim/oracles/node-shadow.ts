@@ -1,10 +1,10 @@
 // The reference model of one node's log: the entries passed to storage, and the part that storage has confirmed as
 // durable. After a crash the node must recover the durable part, plus at most a prefix of the pending batches.
 
-import type { RaftConfig } from '../../../core/raft/config.ts';
-import type { Ready } from '../../../core/raft/io.ts';
-import { entryBytes, type PlacedConfig } from '../../../core/raft/log.ts';
-import type { RaftReport } from '../../../core/raft/report.ts';
+import type { RaftConfig } from '../../../core/engine/raft/config.ts';
+import type { Ready } from '../../../core/engine/raft/io.ts';
+import { entryBytes, type PlacedConfig } from '../../../core/engine/raft/log.ts';
+import type { RaftReport } from '../../../core/engine/raft/report.ts';
 import type {
   Configuration,
   Entry,
@@ -14,9 +14,9 @@ import type {
   PersistentState,
   SnapshotMeta,
   Term,
-} from '../../../core/raft/types.ts';
-import { NO_NODE } from '../../../core/raft/types.ts';
-import type { LogBatch } from '../../../core/storage/log-store.ts';
+} from '../../../core/engine/raft/types.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
+import type { LogBatch } from '../../../core/engine/storage/log-store.ts';
 import {
   applyChange,
   type Change,

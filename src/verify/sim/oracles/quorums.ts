@@ -1,6 +1,6 @@
 // Quorum arithmetic for the checks, written from the definition and independent of the core's.
 
-import type { Configuration, NodeId } from '../../../core/raft/types.ts';
+import type { Configuration, NodeId } from '../../../core/engine/raft/types.ts';
 
 /** A majority of each half. */
 export function isQuorum(config: Configuration, nodes: readonly NodeId[]): boolean {

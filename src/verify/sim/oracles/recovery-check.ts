@@ -1,6 +1,11 @@
 // after a start, the snapshot file, the log and the state machine all agree with the committed history.
 
-import type { LogId, LogIndex, PersistentState, SnapshotMeta } from '../../../core/raft/types.ts';
+import type {
+  LogId,
+  LogIndex,
+  PersistentState,
+  SnapshotMeta,
+} from '../../../core/engine/raft/types.ts';
 import type { ShadowLog } from './shadow-log.ts';
 
 export interface Recovery {

@@ -1,8 +1,8 @@
 // Sampled checks of a replica's whole state: the leader's view of its followers, and resource bounds.
 
-import type { RaftConfig } from '../../../core/raft/config.ts';
-import type { ProgressReport, RaftReport } from '../../../core/raft/report.ts';
-import type { LogIndex, NodeId, Term } from '../../../core/raft/types.ts';
+import type { RaftConfig } from '../../../core/engine/raft/config.ts';
+import type { ProgressReport, RaftReport } from '../../../core/engine/raft/report.ts';
+import type { LogIndex, NodeId, Term } from '../../../core/engine/raft/types.ts';
 import type { Judge } from './judge.ts';
 import type { NodeShadow } from './node-shadow.ts';
 

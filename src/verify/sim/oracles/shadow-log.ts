@@ -1,7 +1,7 @@
 // A log as a hash chain: each index has its term and a hash of the whole log up to it. Two logs with the same hash at
 // an index are equal up to that index.
 
-import type { Entry, LogIndex, Term } from '../../../core/raft/types.ts';
+import type { Entry, LogIndex, Term } from '../../../core/engine/raft/types.ts';
 import { hashBytes, mix32 } from '../time/prng.ts';
 
 const KINDS: Record<Entry['kind'], number> = {

@@ -2,11 +2,17 @@
 // every step, message and completed log write, so a violation is reported when it happens, not when its effect shows.
 // The cost per step is constant, because logs are compared by hash (shadow-log.ts).
 
-import type { Input } from '../../../core/raft/io.ts';
-import type { Message } from '../../../core/raft/messages.ts';
-import type { TraceEvent } from '../../../core/raft/trace.ts';
-import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../../core/raft/types.ts';
-import { NO_NODE } from '../../../core/raft/types.ts';
+import type { Input } from '../../../core/engine/raft/io.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
+import type {
+  Configuration,
+  Entry,
+  LogIndex,
+  NodeId,
+  Term,
+} from '../../../core/engine/raft/types.ts';
+import { NO_NODE } from '../../../core/engine/raft/types.ts';
 import type { Judge } from './judge.ts';
 import { NodeShadow } from './node-shadow.ts';
 import { describe, hasVote, isEnough, isQuorum } from './quorums.ts';

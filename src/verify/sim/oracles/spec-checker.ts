@@ -1,13 +1,13 @@
 // Feeds every step, write and message of a run to the executable specification (check/raft-spec/model.ts). The first
 // step that it forbids violates the property `spec`.
 
-import type { RaftConfig } from '../../../core/raft/config.ts';
-import type { Input } from '../../../core/raft/io.ts';
-import type { Message } from '../../../core/raft/messages.ts';
-import type { RaftReport } from '../../../core/raft/report.ts';
-import type { TraceEvent } from '../../../core/raft/trace.ts';
-import type { Entry, LogIndex, NodeId, PersistentState } from '../../../core/raft/types.ts';
-import type { LogBatch } from '../../../core/storage/log-store.ts';
+import type { RaftConfig } from '../../../core/engine/raft/config.ts';
+import type { Input } from '../../../core/engine/raft/io.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
+import type { RaftReport } from '../../../core/engine/raft/report.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
+import type { Entry, LogIndex, NodeId, PersistentState } from '../../../core/engine/raft/types.ts';
+import type { LogBatch } from '../../../core/engine/storage/log-store.ts';
 import { RaftModel } from '../../check/raft-spec/model.ts';
 import type { Judge } from './judge.ts';
 import type { WatchableCore } from './watched.ts';

@@ -1,7 +1,7 @@
 // Checks the core's own invariants (raft/invariants.ts) on a sample of its states.
 
-import { checkState, checkTransition } from '../../../core/raft/invariants.ts';
-import type { RaftReport } from '../../../core/raft/report.ts';
+import { checkState, checkTransition } from '../../../core/engine/raft/invariants.ts';
+import type { RaftReport } from '../../../core/engine/raft/report.ts';
 import type { Judge } from './judge.ts';
 
 export function checkStep(judge: Judge, before: RaftReport, after: RaftReport): void {

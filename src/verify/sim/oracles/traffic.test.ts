@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Message } from '../../../core/raft/messages.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
 import { drawPlan } from '../faults/swarm.ts';
 import { World } from '../time/world.ts';
 import { Judge } from './judge.ts';

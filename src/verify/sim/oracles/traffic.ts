@@ -2,7 +2,7 @@
 // so it needs its own check. The budget is a multiple of what a fault-free cluster with all members would send;
 // normal runs use less than a quarter of it.
 
-import type { Message } from '../../../core/raft/messages.ts';
+import type { Message } from '../../../core/engine/raft/messages.ts';
 import { isStatusMessage } from '../../../core/replica/status/status-message.ts';
 import type { Plan } from '../types.ts';
 import type { Judge } from './judge.ts';

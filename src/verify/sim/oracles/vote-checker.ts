@@ -1,9 +1,9 @@
 // Checks how messages change votes and terms. A vote goes only to a candidate with an up-to-date log. A node
 // with a live leader ignores other terms, and does not vote while that leader may hold a lease.
 
-import type { Message, VoteRequest } from '../../../core/raft/messages.ts';
-import type { TraceEvent } from '../../../core/raft/trace.ts';
-import type { Configuration, NodeId } from '../../../core/raft/types.ts';
+import type { Message, VoteRequest } from '../../../core/engine/raft/messages.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
+import type { Configuration, NodeId } from '../../../core/engine/raft/types.ts';
 import type { Judge } from './judge.ts';
 import type { NodeShadow } from './node-shadow.ts';
 import { hasVote } from './quorums.ts';

@@ -1,12 +1,13 @@
 // Wrappers around a node's production core and store. They forward every call unchanged and report it to the reference
 // model. They also count asynchronous calls, so that the simulation knows when promises may be ready (process.ts).
 
-import type { RaftConfig } from '../../../core/raft/config.ts';
-import type { Input, Ready } from '../../../core/raft/io.ts';
-import type { LeaseView } from '../../../core/raft/extensions/lease-view.ts';
-import { Raft } from '../../../core/raft/raft.ts';
-import type { RaftReport } from '../../../core/raft/report.ts';
-import type { TraceEvent } from '../../../core/raft/trace.ts';
+import type { RaftCore } from '../../../core/engine/driver/driver-types.ts';
+import type { RaftConfig } from '../../../core/engine/raft/config.ts';
+import type { LeaseView } from '../../../core/engine/raft/extensions/lease-view.ts';
+import type { Input, Ready } from '../../../core/engine/raft/io.ts';
+import { Raft } from '../../../core/engine/raft/raft.ts';
+import type { RaftReport } from '../../../core/engine/raft/report.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
 import type {
   Configuration,
   Entry,
@@ -17,9 +18,8 @@ import type {
   PersistentState,
   SnapshotMeta,
   Term,
-} from '../../../core/raft/types.ts';
-import type { RaftCore } from '../../../core/replica/driver/driver-types.ts';
-import type { Done } from '../../../core/storage/disk.ts';
+} from '../../../core/engine/raft/types.ts';
+import type { Done } from '../../../core/engine/storage/disk.ts';
 import type {
   Identity,
   LogBatch,
@@ -27,7 +27,7 @@ import type {
   RecoveryRecord,
   SnapshotReader,
   SnapshotWriter,
-} from '../../../core/storage/log-store.ts';
+} from '../../../core/engine/storage/log-store.ts';
 import type { Process } from '../time/process.ts';
 import type { NodeShadow } from './node-shadow.ts';
 

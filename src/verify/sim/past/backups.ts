@@ -1,7 +1,7 @@
 // Nightly copies of the disks, and the mistakes that an operator can make when restoring them.
 
-import { majority } from '../../../core/raft/quorum.ts';
-import type { MemoryTree } from '../../../core/storage/memory/tree.ts';
+import { majority } from '../../../core/engine/raft/quorum.ts';
+import type { MemoryTree } from '../../../core/engine/storage/memory/tree.ts';
 import type { Prng } from '../time/prng.ts';
 import type { PastFaultClass } from '../types.ts';
 import type { Host } from './host.ts';

@@ -2,8 +2,8 @@
 // states share a history if one is a prefix of the other.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { Raft } from '../../../core/raft/raft.ts';
-import type { LogIndex, NodeId, Term } from '../../../core/raft/types.ts';
+import type { Raft } from '../../../core/engine/raft/raft.ts';
+import type { LogIndex, NodeId, Term } from '../../../core/engine/raft/types.ts';
 import { AppliedTable } from '../cluster/applied.ts';
 import type { Judge } from '../oracles/judge.ts';
 

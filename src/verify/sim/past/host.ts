@@ -3,14 +3,14 @@
 
 import { randomId } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
-import { Raft } from '../../../core/raft/raft.ts';
-import type { TraceEvent } from '../../../core/raft/trace.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import { Driver } from '../../../core/replica/driver/driver.ts';
-import { type DriverEvents, IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
-import { startError } from '../../../core/replica/driver/errors.ts';
-import { openLogStore } from '../../../core/storage/open.ts';
-import type { Transport } from '../../../core/transport/transport.ts';
+import { Driver } from '../../../core/engine/driver/driver.ts';
+import { type DriverEvents, IGNORING_SINK } from '../../../core/engine/driver/driver-types.ts';
+import { startError } from '../../../core/engine/driver/errors.ts';
+import { Raft } from '../../../core/engine/raft/raft.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
+import { openLogStore } from '../../../core/engine/storage/open.ts';
+import type { Transport } from '../../../core/engine/wire/transport.ts';
 import { CLUSTER_ID } from '../cluster/launch.ts';
 import { settingsOf } from '../cluster/traits.ts';
 import { SimDisk } from '../environment/sim-disk.ts';

@@ -3,8 +3,8 @@
 // - day: a majority starts, the others start later or not at all, and clients write and read on all nodes;
 // - night: all nodes lose power, and the disks are copied and perhaps tampered with (backups.ts).
 
-import { majority } from '../../../core/raft/quorum.ts';
-import type { TraceEvent } from '../../../core/raft/trace.ts';
+import { majority } from '../../../core/engine/raft/quorum.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
 import { SimNetwork } from '../environment/sim-network.ts';
 import { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';

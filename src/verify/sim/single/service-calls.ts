@@ -3,7 +3,7 @@
 
 import { type Clock, pause, wallOf } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { KontikiNode } from '../../../library/node/runtime/node.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
 import { isNotApplied } from '../cluster/applied.ts';

@@ -1,7 +1,7 @@
 // The process of one incarnation of a node. It holds the end-of-turn callbacks of its driver and counts its pending
 // promises, so that the simulation knows whether code is ready to run although no event is due (see world.ts).
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { EventKind, SimEvent } from './event-queue.ts';
 import type { World } from './world.ts';
 

@@ -3,12 +3,12 @@
 // outcome unknown.
 
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
 import {
   IGNORING_SINK,
   type ProposalSink,
   type ReadSink,
-} from '../../../core/replica/driver/driver-types.ts';
+} from '../../../core/engine/driver/driver-types.ts';
+import type { LogIndex } from '../../../core/engine/raft/types.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';

@@ -1,7 +1,7 @@
 // The invariants of locks, elections, schedules and shared maps, as their users observe them. A client counts as a
 // holder when it checks its lock and continues; after that, no client may do so with a smaller token.
 
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { Fence } from '../../../shared/coordination/locks/lock-table.ts';
 import type { ScheduledRun } from '../../../shared/coordination/schedules/definition.ts';
 import type { Judge } from '../oracles/judge.ts';

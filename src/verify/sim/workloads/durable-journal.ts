@@ -2,7 +2,7 @@
 
 import { concatBytes } from '../../../core/base/bytes.ts';
 import type { Clock } from '../../../core/base/clock.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import {
   DurableStateMachine,
   type RecordChanges,

@@ -1,7 +1,7 @@
 // The invariants of a schedule with timeouts, retries, manual runs, cancellations and competing definitions, as the
 // scheduled function and an operator observe them.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { ScheduledRun } from '../../../shared/coordination/schedules/definition.ts';
 import type { RunRecord, ScheduleInfo } from '../../../shared/coordination/schedules/info.ts';
 import type { Judge } from '../oracles/judge.ts';

@@ -2,7 +2,7 @@
 // answers must agree. A write that starts after a client saw a position must get a later one, and a read at least that
 // one. Since positions are totally ordered, that is linearizability.
 
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { ApplyContext } from '../../../library/node/interfaces/state-machine.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import type { Judge } from '../oracles/judge.ts';

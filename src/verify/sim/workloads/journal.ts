@@ -1,7 +1,7 @@
 // The state machine of the `node` stack, written as a user would write it: a journal that gives each command a
 // position. Positions reveal lost, duplicated and stale operations, and the hash reveals diverged replicas.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type {
   ApplyContext,
   StateMachine,

@@ -2,7 +2,7 @@
 // no code with the store. It checks watches, and what the client history cannot show: reads of old revisions,
 // compactions and leases.
 
-import type { Entry, LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { Entry, LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { CommandResult } from '../../../etcd/kv/commands/command.ts';
 import { isRefusal } from '../../../etcd/kv/mvcc/store.ts';
 import type { KvOutput, KvRequest, RevisionEvents } from '../../check/kv-history.ts';

@@ -2,9 +2,9 @@
 // checker verifies their history, and a reference model verifies the watches. Replicas are compared by every answer,
 // and periodically by the hash of their whole history.
 
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { ReplyCodec } from '../../../core/replica/driver/driver-types.ts';
-import type { Machine } from '../../../core/replica/driver/machine.ts';
+import type { ReplyCodec } from '../../../core/engine/driver/driver-types.ts';
+import type { Machine } from '../../../core/engine/driver/machine.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import {
   type CommandResult,
   CommandTag,

@@ -1,8 +1,8 @@
 // The plan `read-leases`: nodes with every setting of `leaseReads`, with and without the thread, and of two releases. Their
 // clients read pages, and each step is checked against every valid lease.
 
-import type { TraceEvent } from '../../../core/raft/trace.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { Settings } from '../../../core/replica/settings.ts';
 import { writerOf } from '../../../library/node/transactions/writer.ts';
 import type { Member } from '../cluster/member.ts';

@@ -2,7 +2,7 @@
 // schema version.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import { HAS_SCHEMA, type MachineSchema } from '../../../library/node/interfaces/machine-schema.ts';
 import type { ApplyContext } from '../../../library/node/interfaces/state-machine.ts';
 import { DurableJournal, type JournalDisk } from './durable-journal.ts';

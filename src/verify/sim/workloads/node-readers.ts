@@ -2,7 +2,7 @@
 // a gap must be reported. Half of them resume from the last change that any of them has handled, on any node.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';
 import type { Prng } from '../time/prng.ts';

@@ -2,14 +2,14 @@
 // started as createNode() starts it.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { TraceEvent } from '../../../core/raft/trace.ts';
-import type { ConfigChange, NodeId } from '../../../core/raft/types.ts';
-import type { Driver } from '../../../core/replica/driver/driver.ts';
+import type { Driver } from '../../../core/engine/driver/driver.ts';
 import type {
   ProposalSink,
   ReadSink,
   ReplyCodec,
-} from '../../../core/replica/driver/driver-types.ts';
+} from '../../../core/engine/driver/driver-types.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
+import type { ConfigChange, NodeId } from '../../../core/engine/raft/types.ts';
 import { jsonCodec } from '../../../library/node/interfaces/state-machine.ts';
 import type { TypedMachine } from '../../../library/node/machine/typed-machine.ts';
 import {

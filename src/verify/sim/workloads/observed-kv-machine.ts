@@ -1,11 +1,11 @@
 // The key-value store of one simulated node, with its watches, wrapped so that the checks can observe it.
 
-import type { Entry, LogId } from '../../../core/raft/types.ts';
 import type {
   AwaitedResults,
   BookkeepingChanges,
   Machine,
-} from '../../../core/replica/driver/machine.ts';
+} from '../../../core/engine/driver/machine.ts';
+import type { Entry, LogId } from '../../../core/engine/raft/types.ts';
 import type { View } from '../../../etcd/kv/backend/backend.ts';
 import { MemoryBackend } from '../../../etcd/kv/backend/memory.ts';
 import type { CommandResult } from '../../../etcd/kv/commands/command.ts';

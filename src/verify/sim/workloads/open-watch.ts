@@ -1,6 +1,6 @@
 // One client watch on one node, with every response that it received.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { WatchBatch, WatchHub } from '../../../etcd/kv/watch/hub.ts';
 import type { Watcher, WatcherState } from '../../../etcd/kv/watch/watcher.ts';
 import type { WatchEvent, WatchResponse, WatchStream } from '../../check/watch-types.ts';

@@ -3,9 +3,9 @@
 // replicas differ.
 
 import type { Codec } from '../../../core/base/json-codec.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import type { ReplyCodec } from '../../../core/replica/driver/driver-types.ts';
-import type { Machine } from '../../../core/replica/driver/machine.ts';
+import type { ReplyCodec } from '../../../core/engine/driver/driver-types.ts';
+import type { Machine } from '../../../core/engine/driver/machine.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import { commandData, stampedData } from '../../../library/node/formats/envelope.ts';
 import { readReply } from '../../../library/node/formats/reply.ts';
 import { describeMachine } from '../../../library/node/interfaces/description.ts';

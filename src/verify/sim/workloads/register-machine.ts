@@ -2,10 +2,10 @@
 // appended to. Small, so that a run's time goes into consensus; hashed after every command, so that
 // two replicas that differ are noticed at the first entry.
 
-import type { Entry, LogId } from '../../../core/raft/types.ts';
-import { ORIGIN } from '../../../core/raft/types.ts';
-import type { ReplyCodec } from '../../../core/replica/driver/driver-types.ts';
-import type { BookkeepingChanges, Machine } from '../../../core/replica/driver/machine.ts';
+import type { ReplyCodec } from '../../../core/engine/driver/driver-types.ts';
+import type { BookkeepingChanges, Machine } from '../../../core/engine/driver/machine.ts';
+import type { Entry, LogId } from '../../../core/engine/raft/types.ts';
+import { ORIGIN } from '../../../core/engine/raft/types.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import { hashText, mix32 } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';

@@ -1,8 +1,8 @@
 // Clients of the register machine, and the check of their history. The log order is tried first; if it does not explain
 // the history, the linearizability checker searches key by key. Values are unique, so a stale read cannot look fresh.
 
-import { type LogIndex, NO_DATA, type NodeId } from '../../../core/raft/types.ts';
-import type { Machine } from '../../../core/replica/driver/machine.ts';
+import type { Machine } from '../../../core/engine/driver/machine.ts';
+import { type LogIndex, NO_DATA, type NodeId } from '../../../core/engine/raft/types.ts';
 import { HistoryRecorder } from '../../check/history.ts';
 import { isExplainedBy } from '../../check/linearizability/witness.ts';
 import {

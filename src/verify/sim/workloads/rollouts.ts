@@ -2,9 +2,9 @@
 // release adds a command, and a migration that works, one that fails, or none. Some updates are rolled back on the way.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import { membersOf } from '../../../core/raft/quorum.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import type { Machine } from '../../../core/replica/driver/machine.ts';
+import type { Machine } from '../../../core/engine/driver/machine.ts';
+import { membersOf } from '../../../core/engine/raft/quorum.ts';
+import type { LogIndex, NodeId } from '../../../core/engine/raft/types.ts';
 import type { TypedMachine } from '../../../library/node/machine/typed-machine.ts';
 import type { SchemaTable } from '../../../library/node/tables/schema-table.ts';
 import type { Member } from '../cluster/member.ts';

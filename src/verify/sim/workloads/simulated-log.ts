@@ -1,9 +1,9 @@
 // The parts of a log that a node supplies, for tests that feed a state machine without one.
 
+import { CONFIG_DATA } from '../../../core/engine/driver/apply/apply-batch.ts';
+import type { BookkeepingChanges } from '../../../core/engine/driver/machine.ts';
+import { WIRE_VERSION } from '../../../core/engine/wire/message.ts';
 import { encodeAddressBook } from '../../../core/members/address-book.ts';
-import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
-import type { BookkeepingChanges } from '../../../core/replica/driver/machine.ts';
-import { WIRE_VERSION } from '../../../core/wire/message.ts';
 import { newStamp, type Stamp } from '../../../library/node/formats/stamp.ts';
 
 /** The start of 2026. */

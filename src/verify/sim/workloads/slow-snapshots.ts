@@ -3,7 +3,7 @@
 
 import { concatBytes } from '../../../core/base/bytes.ts';
 import { type Clock, pause } from '../../../core/base/clock.ts';
-import type { Machine } from '../../../core/replica/driver/machine.ts';
+import type { Machine } from '../../../core/engine/driver/machine.ts';
 import { compareBytes } from '../../../etcd/kv/bytes.ts';
 import { readImage, takeNames } from '../../../library/node/formats/machine-image.ts';
 import type { Judge } from '../oracles/judge.ts';

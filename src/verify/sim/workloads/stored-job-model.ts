@@ -1,7 +1,7 @@
 // The invariants of stored schedules, as handlers and callers observe them: an acknowledged one-off job runs, at its
 // time and with its data, and no longer once it has finished or was removed.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { ScheduledRun } from '../../../shared/coordination/schedules/definition.ts';
 import type { ScheduleInfo } from '../../../shared/coordination/schedules/info.ts';
 import type { StoredRun } from '../../../shared/coordination/schedules/stored/options.ts';

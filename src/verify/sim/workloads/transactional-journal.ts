@@ -1,7 +1,7 @@
 // The durable journal as a database with transactions. A draft computes positions from its own node's state, so a transaction
 // that commits on another state than it ran on gives its caller a wrong position.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import {
   type Draft,
   TRANSACTION_ENGINE,

@@ -2,7 +2,7 @@
 // revisions, and request progress. They switch nodes after a failure or at random, and resume after their last complete
 // revision. Each watch is checked when it ends.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { checkWatch } from '../../check/watch.ts';
 import type { WatchProperty, WatchStream } from '../../check/watch-types.ts';
 import type { Member } from '../cluster/member.ts';

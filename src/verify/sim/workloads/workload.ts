@@ -1,14 +1,14 @@
 // The interface of a workload: what clients do, and how their history is checked. The simulated cluster is independent
 // of the state machine, which may be the register machine, the key-value store or a user's own.
 
-import type { TraceEvent } from '../../../core/raft/trace.ts';
-import type { ConfigChange, NodeId } from '../../../core/raft/types.ts';
 import type {
   ProposalSink,
   ReadSink,
   ReplyCodec,
-} from '../../../core/replica/driver/driver-types.ts';
-import type { Machine } from '../../../core/replica/driver/machine.ts';
+} from '../../../core/engine/driver/driver-types.ts';
+import type { Machine } from '../../../core/engine/driver/machine.ts';
+import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
+import type { ConfigChange, NodeId } from '../../../core/engine/raft/types.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Launch } from '../cluster/launch.ts';

@@ -1,5 +1,8 @@
 // One process in a transcript: a members' core on links in memory. Its disk holds only configuration entries.
 
+import { nextConfiguration } from '../../../../src/core/engine/raft/membership.ts';
+import { NO_NODE, type NodeId } from '../../../../src/core/engine/raft/types.ts';
+import type { GuardedTransport } from '../../../../src/core/engine/wire/transport.ts';
 import type { ConfigEntry } from '../../../../src/core/members/address-book.ts';
 import { MembersCore } from '../../../../src/core/members/core.ts';
 import type {
@@ -10,9 +13,6 @@ import type {
   RecoveryRecord,
   TimerName,
 } from '../../../../src/core/members/io.ts';
-import { nextConfiguration } from '../../../../src/core/raft/membership.ts';
-import { NO_NODE, type NodeId } from '../../../../src/core/raft/types.ts';
-import type { GuardedTransport } from '../../../../src/core/transport/transport.ts';
 import { describeEffect, describeFacts, describePage } from './describe.ts';
 import type { Stage } from './stage.ts';
 

@@ -1,8 +1,8 @@
 // The lines of a transcript.
 
+import type { PeerAddress } from '../../../../src/core/engine/wire/introduction.ts';
 import type { MembershipVersion } from '../../../../src/core/members/address-book.ts';
 import type { Effect } from '../../../../src/core/members/io.ts';
-import type { PeerAddress } from '../../../../src/core/wire/introduction.ts';
 
 export function homeOf(id: number): string {
   return `home-${id}`;

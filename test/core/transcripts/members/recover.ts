@@ -2,10 +2,10 @@
 
 import { LIBRARY_WORDING } from '../../../../src/core/base/advice/wording.ts';
 import type { KontikiError } from '../../../../src/core/base/errors.ts';
+import { type Entry, ORIGIN } from '../../../../src/core/engine/raft/types.ts';
+import type { LogStore } from '../../../../src/core/engine/storage/log-store.ts';
 import { EMPTY_CONFIG } from '../../../../src/core/members/address-book.ts';
-import { type Entry, ORIGIN } from '../../../../src/core/raft/types.ts';
 import { forceNewCluster, newestVersion } from '../../../../src/core/replica/lost-quorum.ts';
-import type { LogStore } from '../../../../src/core/storage/log-store.ts';
 import type { Disk } from './actor.ts';
 import { describePage } from './describe.ts';
 import type { Stage } from './stage.ts';

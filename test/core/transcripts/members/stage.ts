@@ -1,9 +1,9 @@
 // The machines of a transcript, and a stand-in for Raft: the script says who stands for election, and a leader copies
 // its configurations to the members that it is linked with. So a transcript shows the members' decisions alone.
 
+import { isMember, quorumHolds, quorumIndex } from '../../../../src/core/engine/raft/quorum.ts';
+import { NO_NODE } from '../../../../src/core/engine/raft/types.ts';
 import type { BackupLookup, MembersSettings } from '../../../../src/core/members/io.ts';
-import { isMember, quorumHolds, quorumIndex } from '../../../../src/core/raft/quorum.ts';
-import { NO_NODE } from '../../../../src/core/raft/types.ts';
 import { MemoryNetwork } from '../../../../src/core/transport/memory.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { Actor, type Disk } from './actor.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { IGNORING_SINK } from '../../../../src/core/replica/driver/driver-types.ts';
+import { IGNORING_SINK } from '../../../../src/core/engine/driver/driver-types.ts';
 import {
   type CallRoute,
   CallRouter,

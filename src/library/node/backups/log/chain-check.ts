@@ -2,8 +2,8 @@
 // of the cluster has added. The uploader's next attempt then decides what to do.
 
 import type { Clock } from '../../../../core/base/clock.ts';
+import type { LogIndex } from '../../../../core/engine/raft/types.ts';
 import type { Lineage } from '../../../../core/members/lineage.ts';
-import type { LogIndex } from '../../../../core/raft/types.ts';
 import type { LogPoint } from './chain.ts';
 import { surveyChain } from './chain-end.ts';
 import type { OwnHistory } from './own-history.ts';

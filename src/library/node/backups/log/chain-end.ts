@@ -1,7 +1,7 @@
 // Finds the entry after which a node may continue a chain, and the points by which it would notice a fork.
 
+import type { LogIndex } from '../../../../core/engine/raft/types.ts';
 import { isFromElsewhere, type Lineage, lists } from '../../../../core/members/lineage.ts';
-import type { LogIndex } from '../../../../core/raft/types.ts';
 import { type LogPoint, pathFrom, type Segment } from './chain.ts';
 import type { OwnHistory } from './own-history.ts';
 import type { StoredLog } from './stored-log.ts';

@@ -5,8 +5,8 @@
 //
 // After a fork, RANDOM has 16 characters, and begins with the id of the history. 0.9 reads such names too.
 
+import type { LogIndex, Mark } from '../../../../core/engine/raft/types.ts';
 import type { OfHistory } from '../../../../core/members/histories.ts';
-import type { LogIndex, Mark } from '../../../../core/raft/types.ts';
 
 /** An entry of one history: its index, and the leadership mark under which it was written. */
 export interface LogPoint {

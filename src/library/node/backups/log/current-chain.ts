@@ -1,7 +1,7 @@
 // The chain that a cluster writes is named in its replicated state, so that a backup of any node can refer to it.
 
-import type { LogIndex, NodeId } from '../../../../core/raft/types.ts';
-import { stateMarkOf } from '../../../../core/replica/driver/apply/state-mark.ts';
+import { stateMarkOf } from '../../../../core/engine/driver/apply/state-mark.ts';
+import type { LogIndex, NodeId } from '../../../../core/engine/raft/types.ts';
 import { LAST_BACKUP } from '../../formats/last-backup.ts';
 import type { AnyStateMachine } from '../../interfaces/state-machine.ts';
 import type { TypedMachine } from '../../machine/typed-machine.ts';

@@ -2,12 +2,12 @@
 
 import { invalid } from '../../../../core/base/check-options.ts';
 import { jsonCodec } from '../../../../core/base/json-codec.ts';
+import { ApplyBatch } from '../../../../core/engine/driver/apply/apply-batch.ts';
+import { SESSION_PREFIX, SessionTable } from '../../../../core/engine/driver/apply/sessions.ts';
+import { LIMITS } from '../../../../core/engine/driver/driver-types.ts';
+import type { Entry, LogIndex } from '../../../../core/engine/raft/types.ts';
 import { historyOf, sourceOf } from '../../../../core/members/histories.ts';
 import { UNKNOWN_CLUSTER } from '../../../../core/members/start/choose-backup.ts';
-import type { Entry, LogIndex } from '../../../../core/raft/types.ts';
-import { ApplyBatch } from '../../../../core/replica/driver/apply/apply-batch.ts';
-import { SESSION_PREFIX, SessionTable } from '../../../../core/replica/driver/apply/sessions.ts';
-import { LIMITS } from '../../../../core/replica/driver/driver-types.ts';
 import { readImage, takeNames } from '../../formats/machine-image.ts';
 import { REPLIES } from '../../formats/reply.ts';
 import type { Replayable } from '../../interfaces/replayable.ts';

@@ -1,7 +1,7 @@
 // Reads and shortens the transactions in a log entry, for a restore to a point in time.
 
 import { jsonCodec } from '../../../../core/base/json-codec.ts';
-import type { Entry } from '../../../../core/raft/types.ts';
+import type { Entry } from '../../../../core/engine/raft/types.ts';
 import {
   contentOf,
   isDirectCommand,

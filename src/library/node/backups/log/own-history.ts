@@ -1,7 +1,7 @@
 // Compares points of the backup location with the entries that this node has applied.
 
+import type { LogIndex } from '../../../../core/engine/raft/types.ts';
 import type { OfHistory } from '../../../../core/members/histories.ts';
-import type { LogIndex } from '../../../../core/raft/types.ts';
 import type { NodeReplica } from '../../../../core/replica/replica.ts';
 import type { AnyStateMachine } from '../../interfaces/state-machine.ts';
 import type { TypedMachine } from '../../machine/typed-machine.ts';

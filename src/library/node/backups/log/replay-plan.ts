@@ -3,8 +3,8 @@
 
 import { type Clock, wallOf } from '../../../../core/base/clock.ts';
 import { KontikiError } from '../../../../core/base/errors.ts';
+import type { LogIndex } from '../../../../core/engine/raft/types.ts';
 import { historyOf, sourceOf } from '../../../../core/members/histories.ts';
-import type { LogIndex } from '../../../../core/raft/types.ts';
 import { SKEW_MS_MAX } from '../../../../core/replica/backup-policy.ts';
 import type { Replayable } from '../../interfaces/replayable.ts';
 import type { CatalogBackup } from '../catalog.ts';

@@ -1,10 +1,10 @@
 // Applies segments to their backup in a temporary database, with the code that applies a node's own log.
 
 import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
-import type { Entry, LogIndex } from '../../../../core/raft/types.ts';
-import { replayEntries } from '../../../../core/replica/driver/apply/rebuild.ts';
-import { LIMITS } from '../../../../core/replica/driver/driver-types.ts';
-import { StandingError } from '../../../../core/replica/driver/errors.ts';
+import { replayEntries } from '../../../../core/engine/driver/apply/rebuild.ts';
+import { LIMITS } from '../../../../core/engine/driver/driver-types.ts';
+import { StandingError } from '../../../../core/engine/driver/errors.ts';
+import type { Entry, LogIndex } from '../../../../core/engine/raft/types.ts';
 import { openState } from '../../durable/open-state.ts';
 import { runsAlone } from '../../formats/envelope.ts';
 import { REPLIES } from '../../formats/reply.ts';

@@ -2,16 +2,16 @@
 //
 //     "KONTIKI-LOG\n" version(1) body crc(4)
 //
-// The body is compressed. It has the header as JSON with its length, and the entries as in the log (core/wire/entry.ts).
+// The body is compressed. It has the header as JSON with its length, and the entries as in the log (core/engine/wire/entry.ts).
 // The CRC-32C covers everything before it.
 
 import { concatBytes, textOf, viewOf } from '../../../../core/base/bytes.ts';
 import { KontikiError } from '../../../../core/base/errors.ts';
 import { newerFormat } from '../../../../core/base/newer-data.ts';
-import type { Entry } from '../../../../core/raft/types.ts';
-import { ByteReader, ByteWriter } from '../../../../core/wire/bytes.ts';
-import { crc32c } from '../../../../core/wire/crc32c.ts';
-import { decodeEntries, encodeEntries } from '../../../../core/wire/entry.ts';
+import type { Entry } from '../../../../core/engine/raft/types.ts';
+import { ByteReader, ByteWriter } from '../../../../core/engine/wire/bytes.ts';
+import { crc32c } from '../../../../core/engine/wire/crc32c.ts';
+import { decodeEntries, encodeEntries } from '../../../../core/engine/wire/entry.ts';
 import { compress, decompress } from '../compression.ts';
 
 /** The property names are stored. */

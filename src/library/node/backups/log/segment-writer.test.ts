@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Dice } from '../../../../../test/support/dice.ts';
 import { VirtualClock } from '../../../../../test/support/virtual-clock.ts';
-import type { Entry } from '../../../../core/raft/types.ts';
+import type { Entry } from '../../../../core/engine/raft/types.ts';
 import type { Replayable } from '../../interfaces/replayable.ts';
 import { SegmentWriter } from './segment-writer.ts';
 import type { StoredLog, UseLog } from './stored-log.ts';

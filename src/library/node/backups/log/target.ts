@@ -2,7 +2,7 @@
 
 import { wrongValue } from '../../../../core/base/check-options.ts';
 import { parseTime } from '../../../../core/base/time-text.ts';
-import type { LogIndex } from '../../../../core/raft/types.ts';
+import type { LogIndex } from '../../../../core/engine/raft/types.ts';
 
 export interface Target {
   /** The id of a cluster, or of one of its histories (choose-history.ts). */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Dice } from '../../../../../test/support/dice.ts';
-import { markData } from '../../../../core/raft/extensions/marks.ts';
-import { type Entry, NO_DATA } from '../../../../core/raft/types.ts';
+import { markData } from '../../../../core/engine/raft/extensions/marks.ts';
+import { type Entry, NO_DATA } from '../../../../core/engine/raft/types.ts';
 import { type InternalCommand, internalCommandData } from '../../formats/envelope.ts';
 import { LAST_BACKUP } from '../../formats/last-backup.ts';
 import { markName } from './chain.ts';

@@ -1,7 +1,7 @@
 // The applied entries that a chain still lacks. The queue holds them, because the log may be compacted during an upload.
 
-import { markOf } from '../../../../core/raft/extensions/marks.ts';
-import type { Entry, LogIndex } from '../../../../core/raft/types.ts';
+import { markOf } from '../../../../core/engine/raft/extensions/marks.ts';
+import type { Entry, LogIndex } from '../../../../core/engine/raft/types.ts';
 import { internalCommandOf } from '../../formats/envelope.ts';
 import { traitsOf } from '../../formats/internal-commands.ts';
 import { LAST_BACKUP } from '../../formats/last-backup.ts';

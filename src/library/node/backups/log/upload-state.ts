@@ -1,7 +1,7 @@
 // The states of the uploader (uploader.ts), and the pure function that changes them.
 
-import { unreachable } from '../../../../core/raft/assert.ts';
-import type { LogIndex } from '../../../../core/raft/types.ts';
+import { unreachable } from '../../../../core/engine/raft/assert.ts';
+import type { LogIndex } from '../../../../core/engine/raft/types.ts';
 import type { LogPoint } from './chain.ts';
 import type { ChainCheck } from './chain-check.ts';
 import type { UploadQueue } from './upload-queue.ts';

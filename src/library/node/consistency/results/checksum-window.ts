@@ -1,7 +1,7 @@
 // One window of the divergence check: this node's result checksums between two marks, and the other nodes' reports
 // about the same commands.
 
-import type { LogIndex, NodeId } from '../../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../../core/engine/raft/types.ts';
 import { firstDifference, type ResultChecksums } from './result-checksums.ts';
 
 /** Another node's list of checksums, and the first index at which it differs from this node's. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../core/wire/crc32c.ts';
+import { crc32c } from '../../../../core/engine/wire/crc32c.ts';
 import { type Announcement, contentOf, internalCommandData } from '../../formats/envelope.ts';
 import { DivergenceCheck } from './divergence-check.ts';
 import { decodeChecksumFile, digestOf, encodeChecksumFile } from './result-checksums.ts';

@@ -15,9 +15,9 @@
 // between processes that ran at the same time. A difference between two versions of the state machine is only reported.
 
 import { KontikiError } from '../../../../core/base/errors.ts';
-import type { LogIndex, NodeId } from '../../../../core/raft/types.ts';
-import type { DriverEvents } from '../../../../core/replica/driver/driver-types.ts';
-import { crc32c } from '../../../../core/wire/crc32c.ts';
+import type { DriverEvents } from '../../../../core/engine/driver/driver-types.ts';
+import type { LogIndex, NodeId } from '../../../../core/engine/raft/types.ts';
+import { crc32c } from '../../../../core/engine/wire/crc32c.ts';
 import type { Announcement } from '../../formats/envelope.ts';
 import { withoutWording } from '../../formats/reply.ts';
 import { ChecksumWindow } from './checksum-window.ts';

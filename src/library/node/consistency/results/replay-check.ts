@@ -2,7 +2,7 @@
 // file `answers` the newest checksums. They differ if the program has changed since the last snapshot. An instance
 // compares each refusal with the outcome in the journal, and before cluster format 9 its results with the digests there.
 
-import type { LogIndex } from '../../../../core/raft/types.ts';
+import type { LogIndex } from '../../../../core/engine/raft/types.ts';
 import type { Outcomes } from '../../formats/outcomes.ts';
 import type { Scheme } from './result-checksums.ts';
 import {

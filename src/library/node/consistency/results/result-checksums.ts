@@ -2,10 +2,10 @@
 // the file that preserves them across a restart.
 
 import { jsonCodec } from '../../../../core/base/json-codec.ts';
-import type { LogIndex } from '../../../../core/raft/types.ts';
-import { checksum } from '../../../../core/storage/identity.ts';
-import { ByteReader, ByteWriter } from '../../../../core/wire/bytes.ts';
-import { crc32c } from '../../../../core/wire/crc32c.ts';
+import type { LogIndex } from '../../../../core/engine/raft/types.ts';
+import { checksum } from '../../../../core/engine/storage/identity.ts';
+import { ByteReader, ByteWriter } from '../../../../core/engine/wire/bytes.ts';
+import { crc32c } from '../../../../core/engine/wire/crc32c.ts';
 import { refusalReply, withoutWording } from '../../formats/reply.ts';
 
 const PROCESSES_KEPT_MAX = 8;

@@ -4,8 +4,8 @@
 import { type Clock, pause, type Timer } from '../../../../core/base/clock.ts';
 import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
 import type { LocalProblem, ReceivedStatus } from '../../../../core/base/member-status.ts';
-import { type LogIndex, NO_NODE, type NodeId } from '../../../../core/raft/types.ts';
-import { stallText, UNRESTRICTED } from '../../../../core/replica/driver/service.ts';
+import { stallText, UNRESTRICTED } from '../../../../core/engine/driver/service.ts';
+import { type LogIndex, NO_NODE, type NodeId } from '../../../../core/engine/raft/types.ts';
 import type { NodeReplica, ServiceControl } from '../../../../core/replica/replica.ts';
 import { localProblem } from '../../../../shared/health/problems.ts';
 import { internalCommandData } from '../../formats/envelope.ts';

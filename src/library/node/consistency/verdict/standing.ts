@@ -15,7 +15,7 @@
 //                    otherwise                             no       no
 //     outdated       as cannotApply, but a newer program's copy would be misread, so it fetches none
 
-import type { Configuration, NodeId } from '../../../../core/raft/types.ts';
+import type { Configuration, NodeId } from '../../../../core/engine/raft/types.ts';
 
 export type Fault =
   'none' | 'stateDiffers' | 'awaitsRepair' | 'resultDiffers' | 'cannotApply' | 'outdated';

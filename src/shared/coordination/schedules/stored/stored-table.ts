@@ -3,7 +3,7 @@
 // Nodes work only on runs that are assigned, and each handler has a bounded number of those. The other due runs wait
 // here, oldest first, so the cost of a command does not depend on the backlog. All indexes are derived from the schedules.
 
-import { assert } from '../../../../core/raft/assert.ts';
+import { assert } from '../../../../core/engine/raft/assert.ts';
 import { UPSERT_RESULTS, type UpsertCommand } from '../commands.ts';
 import { currentRun, type Schedule } from '../state.ts';
 import { TimeQueue } from '../time-queue.ts';

@@ -7,9 +7,9 @@ import {
   type DiskLock,
   type Path,
   spareBytesOf,
-} from '../../../../core/storage/disk.ts';
-import { LOG_DIR } from '../../../../core/storage/log/segment.ts';
-import { diskFull, StorageError } from '../../../../core/storage/log-store.ts';
+} from '../../../../core/engine/storage/disk.ts';
+import { LOG_DIR } from '../../../../core/engine/storage/log/segment.ts';
+import { diskFull, StorageError } from '../../../../core/engine/storage/log-store.ts';
 import type { Process } from '../../time/process.ts';
 import type { MountedFiles } from './mounted-files.ts';
 import type { OpenFile } from './open-file.ts';

@@ -1,6 +1,6 @@
 // The file system as one simulated process sees it.
 
-import type { Disk } from '../../../../core/storage/disk.ts';
+import type { Disk } from '../../../../core/engine/storage/disk.ts';
 import type { Process } from '../../time/process.ts';
 import { ProcessAccess } from './access.ts';
 import { VolumeDisk } from './disk.ts';

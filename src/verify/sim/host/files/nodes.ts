@@ -1,6 +1,6 @@
 // The files, directories and links of a simulated volume.
 
-import { MemoryInode } from '../../../../core/storage/memory/inode.ts';
+import { MemoryInode } from '../../../../core/engine/storage/memory/inode.ts';
 import type { Prng } from '../../time/prng.ts';
 import type { Process } from '../../time/process.ts';
 

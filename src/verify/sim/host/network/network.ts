@@ -1,6 +1,7 @@
 // The network between simulated servers. The production TCP transport runs on it unchanged, with its handshakes, pings
 // and redials; only the sockets are simulated. Connections are routed by address and cut by pod, never by node id.
 
+import type { GuardedTransport } from '../../../../core/engine/wire/transport.ts';
 import type { TransportRequest } from '../../../../core/replica/kinds.ts';
 import { linkOptions } from '../../../../core/replica/link-options.ts';
 import { formatAddress, hostOf } from '../../../../core/transport/address.ts';
@@ -10,7 +11,6 @@ import {
   type LinkOptions,
   SocketTransport,
 } from '../../../../core/transport/tcp/transport.ts';
-import type { GuardedTransport } from '../../../../core/transport/transport.ts';
 import type { Prng } from '../../time/prng.ts';
 import type { Process } from '../../time/process.ts';
 import { SimClock } from '../../time/sim-clock.ts';

@@ -1,7 +1,7 @@
 // Changes of a deployment: resizes, rollbacks, rollouts that stop halfway, wrong settings and replaced members.
 
+import { majority } from '../../../../core/engine/raft/quorum.ts';
 import type { MembershipVersion } from '../../../../core/members/address-book.ts';
-import { majority } from '../../../../core/raft/quorum.ts';
 import { calls } from '../../../../etcd/client/rpc/calls.ts';
 import type { ServerConfig } from '../../../../etcd/server/config/config.ts';
 import { unexpected, until } from '../context.ts';

@@ -1,6 +1,6 @@
 // Faults of the members' volumes.
 
-import { majority } from '../../../../core/raft/quorum.ts';
+import { majority } from '../../../../core/engine/raft/quorum.ts';
 import type { SimVolume } from '../../host/files/volume.ts';
 import type { Pod } from '../platform/pod.ts';
 import { PASSWORD_FILE } from '../platform/values.ts';

@@ -2,7 +2,7 @@
 
 import type { Advice } from '../../../../core/base/advice/advice.ts';
 import type { Condition } from '../../../../core/base/advice/conditions.ts';
-import { majority } from '../../../../core/raft/quorum.ts';
+import { majority } from '../../../../core/engine/raft/quorum.ts';
 import { failureAdvice } from '../../../../etcd/server/advice/failure-advice.ts';
 import { memberAdvice } from '../../../../etcd/server/advice/member-advice.ts';
 import type { KnownBackup } from '../platform/backup-volume.ts';

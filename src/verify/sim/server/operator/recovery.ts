@@ -1,7 +1,7 @@
 // Recovers a cluster from one member as docs/operate/recovery.md describes: with `kontiki recover`, or --recover-from.
 
 import type { Advice } from '../../../../core/base/advice/advice.ts';
-import type { LogId } from '../../../../core/raft/types.ts';
+import type { LogId } from '../../../../core/engine/raft/types.ts';
 import { adviceOnLoss, describeLoss } from '../../../../etcd/server/startup/loss-report.ts';
 import { type NamedLoss, recoverData } from '../../../../etcd/server/startup/recover.ts';
 import { until } from '../context.ts';

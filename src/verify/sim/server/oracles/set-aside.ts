@@ -4,8 +4,8 @@
 import { textOf } from '../../../../core/base/bytes.ts';
 import { join } from '../../../../core/base/path.ts';
 import { utf8Of } from '../../../../core/base/utf8.ts';
+import { UNVERIFIED } from '../../../../core/engine/storage/set-aside.ts';
 import { listsReplica } from '../../../../core/members/address-book.ts';
-import { UNVERIFIED } from '../../../../core/storage/set-aside.ts';
 import { emptyRangeRequest } from '../../../../etcd/api/kv-codec.ts';
 import { BackendError } from '../../../../etcd/kv/backend/backend.ts';
 import { memberDir } from '../../../../etcd/server/files/data-dir.ts';

@@ -3,7 +3,7 @@
 // states that existed during its call.
 
 import { textOf } from '../../../../../core/base/bytes.ts';
-import type { Entry } from '../../../../../core/raft/types.ts';
+import type { Entry } from '../../../../../core/engine/raft/types.ts';
 import { compareBytes, copyOf, EMPTY } from '../../../../../etcd/kv/bytes.ts';
 import { type CommandResult, CommandTag } from '../../../../../etcd/kv/commands/command.ts';
 import { clockOf } from '../../../../../etcd/kv/mvcc/lease-table.ts';

@@ -1,6 +1,6 @@
 // Keeps one model for each cluster of each deployment, and feeds it the commands that the members apply.
 
-import type { Entry } from '../../../../../core/raft/types.ts';
+import type { Entry } from '../../../../../core/engine/raft/types.ts';
 import { BackendError } from '../../../../../etcd/kv/backend/backend.ts';
 import type { CommandResult } from '../../../../../etcd/kv/commands/command.ts';
 import type { Endpoint } from '../../../host/calls/connection.ts';

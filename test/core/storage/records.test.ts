@@ -37,7 +37,7 @@ class Follower {
 
   constructor(dice: Dice) {
     this.#dice = dice;
-    this.records.push(this.checkpoint());
+    this.records.push(this.preamble());
   }
 
   get last(): LogId {
@@ -52,9 +52,9 @@ class Follower {
     return snapshotAt(index, this.terms[index]!);
   }
 
-  checkpoint(): records.LogRecord {
+  preamble(): records.LogRecord {
     const state = hardState(this.term, 3, this.commitIndex);
-    return { kind: 'checkpoint', hardState: state, base: this.metaAt(this.base), last: this.last };
+    return { kind: 'preamble', hardState: state, base: this.metaAt(this.base), last: this.last };
   }
 
   step(): records.LogRecord {
@@ -92,7 +92,7 @@ class Follower {
         { kind: 'install', meta, keepSuffix: true },
       ]);
     }
-    if (dice.chance(0.8)) return dice.pick([{ kind: 'closed' }, this.checkpoint()]);
+    if (dice.chance(0.8)) return dice.pick([{ kind: 'closed' }, this.preamble()]);
     this.term += 1;
     this.base = committed + dice.between(1, 4);
     this.terms = [
@@ -127,7 +127,7 @@ function encode(record: records.LogRecord): Uint8Array {
   else if (record.kind === 'install')
     records.writeInstallRecord(writer, record.meta, record.keepSuffix);
   else if (record.kind === 'compact') records.writeCompactRecord(writer, record.meta);
-  else if (record.kind === 'checkpoint') records.writeCheckpointRecord(writer, record);
+  else if (record.kind === 'preamble') records.writePreambleRecord(writer, record);
   else records.writeClosedRecord(writer);
   return writer.view();
 }
@@ -135,7 +135,7 @@ function encode(record: records.LogRecord): Uint8Array {
 const replacesLog = (record: ScannedRecord) => record.kind === 'install' && !record.keepSuffix;
 
 test.each(SEEDS)(
-  'a replay from any checkpoint has the true log, or says what is missing, seed %i',
+  'a replay from any preamble has the true log, or says what is missing, seed %i',
   seed => {
     const dice = new Dice(seed);
     const follower = new Follower(dice);
@@ -144,7 +144,7 @@ test.each(SEEDS)(
       const replay = new Replay(trailing);
       assert.equal(replay.finish(), null);
       assert.throws(() => replay.batch(encode({ kind: 'closed' })), WireError);
-      replay.batch(encode(follower.checkpoint()));
+      replay.batch(encode(follower.preamble()));
       const { term } = follower;
       return { replay, seen: new Set<Entry>(), maxIndex: 0, droppedAll: false, term };
     };
@@ -181,7 +181,7 @@ test.each(SEEDS)(
         { last: other },
         { base: snapshotAt(other.index, other.term) },
       ]);
-      const wrong = dice.pick([beyond, hole, { ...follower.checkpoint(), ...contradiction }]);
+      const wrong = dice.pick([beyond, hole, { ...follower.preamble(), ...contradiction }]);
       assert.throws(() => replay.batch(encode(wrong)), WireError);
       if (dice.chance(0.2)) {
         const { maxIndex, droppedAll } = reader;
@@ -249,7 +249,7 @@ test.each(SEEDS)(
       assert.deepEqual(outline, { end: last, lastKnownIndex: last.index, commitIndex, term });
       assert.deepEqual(bases.at(-1)!.last, follower.idAt(base));
       // An interrupted salvage leaves an older copy after the log.
-      const twice = outlineOf([...all, follower.checkpoint(), GAP, all[0]!]);
+      const twice = outlineOf([...all, follower.preamble(), GAP, all[0]!]);
       assert.deepEqual([twice.commitIndex, twice.term], [commitIndex, term]);
       for (const record of all) checkAlone(record);
 
@@ -266,7 +266,7 @@ test.each(SEEDS)(
         const { end } = outlineOf(rest);
         const afterGaps = rest.slice(rest.lastIndexOf(GAP) + 1);
         const showsEnd = afterGaps.some(
-          one => replacesLog(one) || /entries|checkpoint/.test(one.kind),
+          one => replacesLog(one) || /entries|preamble/.test(one.kind),
         );
         assert.deepEqual(end, showsEnd ? last : null);
       }

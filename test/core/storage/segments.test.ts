@@ -196,7 +196,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
         reach.set(path, Math.max(reach.get(path) ?? 0, ...written.map(({ index }) => index)));
         assert.ok(written.length <= 1 || batch.payloadBytes <= options.batchBytesTarget);
         if (kind === 'append' && at > 512) queuedBytes -= 40 + batch.payloadBytes;
-        assert.equal(records[0]?.kind === 'checkpoint', at === 512);
+        assert.equal(records[0]?.kind === 'preamble', at === 512);
         assert.ok(
           at + bytes <= options.segmentBytes || at === 1024,
           'only a first batch extends a segment',

@@ -7,7 +7,7 @@
 //   proposals, reads: gathered      transport.send, once; machine.apply in one batch; answers
 //
 // Nothing on the path of one proposal allocates more than the proposal itself: no promise, timer
-// or closure. A write that fails stops the node for good (rule 5 of the contract).
+// or closure. A write that fails stops the node for good (persister.ts).
 
 import type { KontikiError, Outcome } from '../../base/errors.ts';
 import type { Input, Ready } from '../raft/io.ts';

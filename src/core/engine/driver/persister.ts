@@ -1,4 +1,4 @@
-// Rules 1 and 3 of the contract (raft/io.ts): a Ready's state is durable before any message that depends on it leaves
+// The disk's part of the contract (raft/io.ts): a Ready's state is durable before any message that depends on it leaves
 // the node. Readys overlap, and finish in order.
 
 import { assert } from '../raft/assert.ts';
@@ -111,7 +111,7 @@ export class Persister {
     }
   }
 
-  /** Rule 5: the first failed write or sync stops the node. */
+  /** Stops the node at the first failed write or sync. The system may have dropped the data, so a retry proves nothing. */
   #failed(error: Error): void {
     if (this.#stopped) return;
     this.#stopped = true;

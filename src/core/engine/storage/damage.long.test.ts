@@ -186,7 +186,7 @@ describe('a tail that was never acknowledged', () => {
     const disk = await crashedLog();
     const options = { ...OPTIONS, segmentBytes: 65_536 };
     const start = () => openLogStore({ disk, identity: IDENTITY, options });
-    // A start begins a segment: header and checkpoint are one write, torn here.
+    // A start begins a segment: header and preamble are one write, torn here.
     await start();
     const path = segments(disk).at(-1)!;
     expect(path).toBe('log/0000000004.log');

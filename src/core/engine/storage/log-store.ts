@@ -52,7 +52,7 @@ export interface LogStore {
   /** The state recovered when the store was opened; not updated afterwards. Null for a new directory. */
   readonly recovered: PersistentState | null;
   /**
-   * Called once when the store fails, even if no append is in flight. The node must stop at once (rule 5 in
+   * Called once when the store fails, even if no append is in flight. The node must stop at once (see
    * raft/io.ts), because its later messages would rely on a failed disk.
    */
   onFailure: ((error: Error) => void) | null;

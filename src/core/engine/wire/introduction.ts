@@ -29,7 +29,7 @@ export interface Introduction {
    */
   readonly formats: number;
   readonly reads: number;
-  /** The instance's status as JSON; set only by interchangeable instances (instances/core/status.ts). */
+  /** A status as JSON, which a layer above the membership may exchange with its peers. */
   readonly card?: string;
   /** The node keeps an upgrade unfinished, so that it can be rolled back (members/formats.ts). */
   readonly holdsUpgrade?: boolean;

@@ -335,7 +335,7 @@ export class SnapshotMaker {
       this.#imageBytes = bytes;
     } catch (error) {
       const tidied = writer?.abort();
-      // A failure that stops the node must do so at once (rule 5), without waiting for the file's removal.
+      // A failure that stops the node must do so at once, without waiting for the file's removal.
       if (isFull(error) || isEncodingError(error)) await tidied;
       else tidied?.catch(() => {});
       throw error;

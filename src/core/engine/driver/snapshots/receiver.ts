@@ -97,7 +97,7 @@ export class SnapshotReceiver {
   async #writeChunk(write: SnapshotWrite): Promise<Written> {
     const { offset, data, done } = write;
     const writer = await this.#writerFor(write);
-    // The file does not end where this chunk begins, after a long break for instance. The leader resumes at its end.
+    // The file does not end where this chunk begins, as after a long break. The leader resumes at its end.
     if (writer.offset !== offset) return { next: writer.offset, done: false, ok: true };
     await writer.write(data);
     if (done) {

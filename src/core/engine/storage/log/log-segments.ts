@@ -11,7 +11,7 @@ import { type Disk, type DiskFile, writeAndSync } from '../disk.ts';
 import { type Identity, StorageError } from '../log-store.ts';
 import { type BatchLink, beginBatch, sealBatch } from './batch.ts';
 import { Preallocation } from './preallocation.ts';
-import { type Checkpoint, writeCheckpointRecord } from './record.ts';
+import { type Preamble, writePreambleRecord } from './record.ts';
 import type { SegmentSummary } from './recovery.ts';
 import { encodeSegmentHeader, LOG_DIR, segmentPath } from './segment.ts';
 
@@ -31,7 +31,7 @@ interface ActiveSegment {
   /** The preallocated size. Only a single batch that is larger than the whole segment extends the file. */
   readonly capacityBytes: number;
   readonly headerCrc: number;
-  /** The offset of the first batch after the checkpoint. */
+  /** The offset of the first batch after the preamble. */
   readonly startBytes: number;
   usedBytes: number;
   maxIndex: LogIndex;
@@ -117,9 +117,9 @@ export class LogSegments {
     this.#preallocation!.allow((used - PREPARE_AT) / (PREPARED_AT - PREPARE_AT));
   }
 
-  /** Switches to the next segment. Its first batch holds the checkpoint, and any records from `addRecords`. */
+  /** Switches to the next segment. Its first batch holds the preamble, and any records from `addRecords`. */
   async roll(
-    checkpoint: Checkpoint,
+    preamble: Preamble,
     chain: Chain,
     addRecords?: (writer: ByteWriter) => void,
   ): Promise<Chain> {
@@ -134,7 +134,7 @@ export class LogSegments {
     });
     const writer = new ByteWriter();
     beginBatch(writer);
-    writeCheckpointRecord(writer, checkpoint);
+    writePreambleRecord(writer, preamble);
     addRecords?.(writer);
     const link: BatchLink = { ...chain, segmentCrc: crc };
     const previousCrc = sealBatch(writer, link, alignBytes);

@@ -69,7 +69,7 @@ export class LogShape {
     this.#last = { term: last.term, index: last.index };
   }
 
-  /** Whether the log has the snapshot's last entry, so that later entries may stay (InstallSnapshot rule 6). */
+  /** Whether the log has the snapshot's last entry, so that later entries may stay (IS6). */
   matches(last: LogId): boolean {
     return last.index <= this.#last.index && this.#termAt(last.index) === last.term;
   }

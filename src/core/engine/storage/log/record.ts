@@ -10,8 +10,8 @@ import {
   encodeSnapshotMeta,
 } from '../../wire/entry.ts';
 
-/** A summary of all older segments. Each segment begins with a checkpoint. */
-export interface Checkpoint {
+/** A summary of all older segments. Each segment begins with a preamble. */
+export interface Preamble {
   readonly hardState: HardState;
   readonly base: SnapshotMeta;
   readonly last: LogId;
@@ -25,7 +25,7 @@ export type LogRecord =
   | { readonly kind: 'install'; readonly meta: SnapshotMeta; readonly keepSuffix: boolean }
   /** The entries up to `meta.last` are no longer needed. */
   | { readonly kind: 'compact'; readonly meta: SnapshotMeta }
-  | ({ readonly kind: 'checkpoint' } & Checkpoint)
+  | ({ readonly kind: 'preamble' } & Preamble)
   /** The store was closed cleanly, so all earlier batches are complete. */
   | { readonly kind: 'closed' };
 
@@ -33,7 +33,7 @@ const ENTRIES = 1;
 const HARD_STATE = 2;
 const INSTALL = 3;
 const COMPACT = 4;
-const CHECKPOINT = 5;
+const PREAMBLE = 5;
 const CLOSED = 6;
 
 export function writeEntriesRecord(
@@ -66,12 +66,12 @@ export function writeCompactRecord(writer: ByteWriter, meta: SnapshotMeta): void
   encodeSnapshotMeta(writer, meta);
 }
 
-export function writeCheckpointRecord(writer: ByteWriter, checkpoint: Checkpoint): void {
-  writer.u8(CHECKPOINT);
-  writeHardState(writer, checkpoint.hardState);
-  encodeSnapshotMeta(writer, checkpoint.base);
-  writer.varint(checkpoint.last.term);
-  writer.varint(checkpoint.last.index);
+export function writePreambleRecord(writer: ByteWriter, preamble: Preamble): void {
+  writer.u8(PREAMBLE);
+  writeHardState(writer, preamble.hardState);
+  encodeSnapshotMeta(writer, preamble.base);
+  writer.varint(preamble.last.term);
+  writer.varint(preamble.last.index);
 }
 
 export function writeClosedRecord(writer: ByteWriter): void {
@@ -97,11 +97,11 @@ export function readRecord(reader: ByteReader): LogRecord {
     }
     case COMPACT:
       return { kind: 'compact', meta: decodeSnapshotMeta(reader) };
-    case CHECKPOINT: {
+    case PREAMBLE: {
       const hardState = readHardState(reader);
       const base = decodeSnapshotMeta(reader);
       const last = { term: reader.varint(), index: reader.varint() };
-      return { kind: 'checkpoint', hardState, base, last };
+      return { kind: 'preamble', hardState, base, last };
     }
     case CLOSED:
       return { kind: 'closed' };

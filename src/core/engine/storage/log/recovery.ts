@@ -207,7 +207,7 @@ class Recovery {
   async #finishLast(segment: OpenSegment, end: number): Promise<void> {
     const { header } = segment.head!;
     if (this.#sequence === header.firstSequence) {
-      // The header was written and its checkpoint was torn: the roll never happened.
+      // The header was written and its preamble was torn: the roll never happened.
       this.#warnings.push(`${segment.name} was begun but not completed; removed`);
       await this.#discard(segment);
       return;

@@ -4,14 +4,14 @@
 import type { Entry, HardState, LogId, LogIndex, PersistentState } from '../../raft/types.ts';
 import { ByteReader, WireError } from '../../wire/bytes.ts';
 import { LogShape } from './log-shape.ts';
-import { type Checkpoint, type LogRecord, readRecord } from './record.ts';
+import { type LogRecord, type Preamble, readRecord } from './record.ts';
 
 export const FIRST_HARD_STATE: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
 
 export class Replay {
   readonly #trailingEntries: number;
   #hardState = FIRST_HARD_STATE;
-  /** Null until the first checkpoint. */
+  /** Null until the first preamble. */
   #shape: LogShape | null = null;
   /** Consecutive entries that end at `shape.last`, unless there are none. */
   #entries: Entry[] = [];
@@ -60,8 +60,8 @@ export class Replay {
   }
 
   #apply(record: LogRecord): void {
-    if (record.kind === 'checkpoint') return this.#checkpoint(record);
-    if (this.#shape === null) throw new WireError('the log does not begin with a checkpoint');
+    if (record.kind === 'preamble') return this.#preamble(record);
+    if (this.#shape === null) throw new WireError('the log does not begin with a preamble');
     switch (record.kind) {
       case 'entries':
         this.#append(this.#shape, record.entries);
@@ -90,17 +90,17 @@ export class Replay {
     }
   }
 
-  #checkpoint(checkpoint: Checkpoint): void {
+  #preamble(preamble: Preamble): void {
     if (this.#shape === null) {
-      this.#shape = new LogShape(checkpoint.base, checkpoint.last);
-      this.#hardState = checkpoint.hardState;
+      this.#shape = new LogShape(preamble.base, preamble.last);
+      this.#hardState = preamble.hardState;
       return;
     }
     const { base, last } = this.#shape;
-    if (!sameId(base.last, checkpoint.base.last) || !sameId(last, checkpoint.last)) {
-      throw new WireError('the checkpoint contradicts the log before it');
+    if (!sameId(base.last, preamble.base.last) || !sameId(last, preamble.last)) {
+      throw new WireError('the preamble contradicts the log before it');
     }
-    this.#hardState = checkpoint.hardState;
+    this.#hardState = preamble.hardState;
   }
 
   #append(shape: LogShape, entries: readonly Entry[]): void {

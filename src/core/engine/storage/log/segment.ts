@@ -1,5 +1,5 @@
 // Segments, the files of the log: log/0000000001.log and so on. A segment begins with a header block
-// and a checkpoint batch, both written at once when it comes into use; before that it is all zeros.
+// and a preamble batch, both written at once when it comes into use; before that it is all zeros.
 // A segment is written by one process only: after a restart a new one begins, so old bytes behind
 // the log's end can never be taken for new ones.
 //
@@ -29,7 +29,7 @@ export interface SegmentHeader {
   readonly alignBytes: number;
   readonly identity: Identity;
   readonly number: number;
-  /** The sequence number of the checkpoint batch. All earlier batches were durable when this segment began. */
+  /** The sequence number of the preamble batch. All earlier batches were durable when this segment began. */
   readonly firstSequence: number;
   readonly previousCrc: number;
 }

@@ -18,7 +18,7 @@ import { BATCH_HEADER_BYTES, batchBytes, beginBatch, sealBatch } from './batch.t
 import { asStorageError, LogSegments, type SegmentOptions } from './log-segments.ts';
 import { LogShape } from './log-shape.ts';
 import {
-  type Checkpoint,
+  type Preamble,
   writeClosedRecord,
   writeCompactRecord,
   writeEntriesRecord,
@@ -48,7 +48,7 @@ interface Pending {
   readonly writer: ByteWriter;
   callbacks: Done[];
   /** The log's state once this batch is durable; set when the batch is closed. */
-  after: Checkpoint | null;
+  after: Preamble | null;
   /** The highest entry index in the batch, after its last snapshot install if it has one. */
   maxIndex: LogIndex;
   /** The batch contains a snapshot install that discards the whole log before it. */
@@ -67,7 +67,7 @@ export class Wal {
   #shape: LogShape | null;
   #hardState: HardState;
   /** The outline of the log with the batches written so far; a new segment begins with it. */
-  #written: Checkpoint | null;
+  #written: Preamble | null;
   #sequence: number;
   #previousCrc: number;
   #filling: Pending = newPending(new ByteWriter());
@@ -94,7 +94,7 @@ export class Wal {
     );
     this.#shape = shape;
     this.#hardState = state?.hardState ?? FIRST_HARD_STATE;
-    this.#written = this.#checkpoint();
+    this.#written = this.#preamble();
     this.#sequence = recovered.nextSequence;
     this.#previousCrc = recovered.previousCrc;
   }
@@ -134,7 +134,7 @@ export class Wal {
     shape.append(entries);
     this.#shape = shape;
     this.#hardState = hardState;
-    this.#written = this.#checkpoint();
+    this.#written = this.#preamble();
     this.#segments.active!.maxIndex = shape.last.index;
   }
 
@@ -244,7 +244,7 @@ export class Wal {
   #appendInstall(meta: SnapshotMeta): void {
     const shape = this.#shape!;
     if (meta.last.index <= shape.base.last.index) return;
-    // InstallSnapshot rules 6 and 7: keep the later entries if the log has the snapshot's last entry, else drop all.
+    // IS6, IS7: keep the later entries if the log has the snapshot's last entry, else drop all.
     const keepSuffix = shape.matches(meta.last);
     writeInstallRecord(this.#filling.writer, meta, keepSuffix);
     shape.install(meta, keepSuffix);
@@ -273,14 +273,14 @@ export class Wal {
 
   #closeFilling(): void {
     const pending = this.#filling;
-    pending.after = this.#checkpoint();
+    pending.after = this.#preamble();
     this.#queue.push(pending);
     this.#queuedBytes += pending.writer.length;
     this.#filling = newPending(this.#spare ?? new ByteWriter());
     this.#spare = null;
   }
 
-  #checkpoint(): Checkpoint | null {
+  #preamble(): Preamble | null {
     if (this.#shape === null) return null;
     return { hardState: this.#hardState, base: this.#shape.base, last: this.#shape.last };
   }
@@ -332,9 +332,9 @@ export class Wal {
     if (this.#failure === null) this.#write(pending);
   }
 
-  async #roll(checkpoint: Checkpoint, addRecords?: (writer: ByteWriter) => void): Promise<void> {
+  async #roll(preamble: Preamble, addRecords?: (writer: ByteWriter) => void): Promise<void> {
     const chain = { sequence: this.#sequence, previousCrc: this.#previousCrc };
-    const next = await this.#segments.roll(checkpoint, chain, addRecords);
+    const next = await this.#segments.roll(preamble, chain, addRecords);
     this.#sequence = next.sequence;
     this.#previousCrc = next.previousCrc;
   }

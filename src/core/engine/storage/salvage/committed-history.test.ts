@@ -7,7 +7,7 @@ import type { ScannedRecord } from './scan-log.ts';
 const FIRST = { index: 1, term: 1, value: 11 };
 const base = { last: { index: 2, term: 1 }, config: voters(1), configIndex: 0, marks: [FIRST] };
 const state = (commitIndex: number) => ({ currentTerm: 9, votedFor: 0, commitIndex });
-const START: ScannedRecord = { kind: 'checkpoint', base, last: base.last, hardState: state(2) };
+const START: ScannedRecord = { kind: 'preamble', base, last: base.last, hardState: state(2) };
 const commit = (index: number): ScannedRecord => ({ kind: 'hardState', hardState: state(index) });
 const leads = (index: number, term: number): ScannedRecord => ({
   kind: 'entries',

@@ -80,7 +80,7 @@ export function outlineOf(records: readonly ScannedRecord[]): LogOutline {
       term = Math.max(term, record.hardState.currentTerm);
     }
     if ('meta' in record) bases.push(record.meta);
-    if (record.kind === 'checkpoint') bases.push(record.base);
+    if (record.kind === 'preamble') bases.push(record.base);
     if (record.kind === 'entries') {
       const from = record.entries[0]?.index ?? Number.POSITIVE_INFINITY;
       configEntries = configEntries.filter(({ index }) => index < from);
@@ -104,6 +104,6 @@ export function outlineOf(records: readonly ScannedRecord[]): LogOutline {
 
 function endAfter(record: ScannedRecord): LogId | undefined {
   if (record.kind === 'entries') return record.entries.at(-1);
-  if (record.kind === 'checkpoint') return record.last;
+  if (record.kind === 'preamble') return record.last;
   return record.kind === 'install' && !record.keepSuffix ? record.meta.last : undefined;
 }

@@ -1,9 +1,9 @@
 // The tables of `kontiki run` in a plain database in memory, ready for binary commands.
 
 import { DatabaseSync } from 'node:sqlite';
-import { ADD_SEQUENCE } from '../../src/library/sqlite/import-export/page-command.ts';
-import type { Statements } from '../../src/library/sqlite/import-export/page-parts.ts';
-import { PAGE_TABLES, READ_POINTER } from '../../src/library/sqlite/import-export/page-tables.ts';
+import { ADD_SEQUENCE } from '../../src/library/run-format/page-command.ts';
+import type { Statements } from '../../src/library/run-format/page-parts.ts';
+import { PAGE_TABLES, READ_POINTER } from '../../src/library/run-format/page-tables.ts';
 
 const ROWS = `SELECT CAST(number AS TEXT), batch, iif(typeof(bytes) = 'blob', hex(bytes), NULL)
   FROM kontiki_run_pages ORDER BY rowid`;

@@ -8,8 +8,8 @@ import { type Range, rangesIn, statementsIn } from '../../library/node/backups/l
 import { StoredLog } from '../../library/node/backups/log/stored-log.ts';
 import { targetName } from '../../library/node/backups/log/target.ts';
 import { NO_LIMIT_MS, TimeLimit } from '../../library/node/backups/time-limit.ts';
+import { POINTER_TABLE } from '../../library/run-format/page-tables.ts';
 import { exportDatabase } from '../../library/sqlite/import-export/export-database.ts';
-import { POINTER_TABLE } from '../../library/sqlite/import-export/page-tables.ts';
 import { sqliteReplay } from '../../library/sqlite/machine/sqlite-database.ts';
 import type { CliContext, CliProcess } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

@@ -25,8 +25,8 @@ import {
 import {
   applyPageCommand,
   encodePageCommand,
-} from '../../../src/library/sqlite/import-export/page-command.ts';
-import type { StoredPart } from '../../../src/library/sqlite/import-export/page-parts.ts';
+} from '../../../src/library/run-format/page-command.ts';
+import type { StoredPart } from '../../../src/library/run-format/page-parts.ts';
 import { sqliteReplay } from '../../../src/library/sqlite/machine/sqlite-database.ts';
 import { pageTables } from '../../support/page-tables.ts';
 

@@ -75,10 +75,7 @@ import {
   type TransactionCommand,
 } from '../../../src/library/node/tables/transaction-table.ts';
 import type { LauncherRecord, Roster } from '../../../src/library/run/decisions/roster.ts';
-import {
-  encodeEntry,
-  fileEntry,
-} from '../../../src/library/sqlite/import-export/folder-entries.ts';
+import { encodeEntry, fileEntry } from '../../../src/library/run-format/folder-entries.ts';
 import { LEGACY_OFF, LEGACY_ON } from '../../../src/library/sqlite/machine/drafts.ts';
 import { pack } from '../../../src/library/sqlite/machine/recording.ts';
 import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';

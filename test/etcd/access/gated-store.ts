@@ -5,7 +5,7 @@ import { MemoryBackend } from '../../../src/etcd/kv/backend/memory.ts';
 import { KvMachine } from '../../../src/etcd/kv/kv-machine.ts';
 import { isRefusal } from '../../../src/etcd/kv/mvcc/store.ts';
 import { ACCOUNT_CHANGES } from '../../../src/etcd/server/access/account-changes.ts';
-import { Gate } from '../../../src/etcd/server/access/gate.ts';
+import { AccessGate } from '../../../src/etcd/server/access/gate.ts';
 import type { AuditLog } from '../../../src/etcd/server/audit/audit-log.ts';
 import {
   ANONYMOUS_CALLER,
@@ -26,10 +26,10 @@ export const message = (name: string, fields: object): Uint8Array =>
 
 export class GatedStore {
   readonly kv = new KvMachine(new MemoryBackend());
-  readonly gate: Gate;
+  readonly gate: AccessGate;
 
   constructor(audit: AuditLog | null = null) {
-    this.gate = new Gate(this.kv, audit);
+    this.gate = new AccessGate(this.kv, audit);
   }
 
   /** Applies a command, which begins with its tag. Returns its error, or null. */

@@ -5,8 +5,8 @@ import { type Clock, pause } from '../../../src/core/base/clock.ts';
 import type { Found, Position } from '../../../src/library/run/decisions/found-file.ts';
 import type {
   Application,
+  ApplicationData,
   Changes,
-  DatabaseFile,
   Exit,
   PathCost,
   Site,
@@ -14,12 +14,12 @@ import type {
   Unready,
 } from '../../../src/library/run/launcher/site.ts';
 import type { Part } from '../../../src/library/run/state/page-writer.ts';
-import { encodeEntry } from '../../../src/library/sqlite/import-export/folder-entries.ts';
+import { encodeEntry } from '../../../src/library/run-format/folder-entries.ts';
 import {
   entryNumberOf,
   FOLDER_SIZE,
   type Page,
-} from '../../../src/library/sqlite/import-export/page-tables.ts';
+} from '../../../src/library/run-format/page-tables.ts';
 import type { Dice } from '../../support/dice.ts';
 
 export type Image = readonly number[];
@@ -85,7 +85,7 @@ async function* partsOf(from: Image, to: Image, disk: Disk): AsyncGenerator<Part
   yield { pages, size: FOLDER_SIZE, shrinks: to.length < from.length };
 }
 
-export class ModelSite implements Site, DatabaseFile {
+export class ModelSite implements Site, ApplicationData {
   readonly file = this;
   readonly path = 'data.db';
   readonly isFolder: boolean;

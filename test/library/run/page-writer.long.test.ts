@@ -6,7 +6,7 @@ import { pause } from '../../../src/core/base/clock.ts';
 import { KontikiError } from '../../../src/core/base/errors.ts';
 import { Deposed, PageWriter, type Part } from '../../../src/library/run/state/page-writer.ts';
 import { RunState } from '../../../src/library/run/state/run-state.ts';
-import type { Page } from '../../../src/library/sqlite/import-export/page-tables.ts';
+import type { Page } from '../../../src/library/run-format/page-tables.ts';
 import { Dice } from '../../support/dice.ts';
 import { IS_PROOF } from '../../support/proof.ts';
 import { VirtualLaunchers } from './virtual-launchers.ts';

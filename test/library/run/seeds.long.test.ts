@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { pause, waitAtMost } from '../../../src/core/base/clock.ts';
 import { homeOf, type NearbyFolder } from '../../../src/library/run/decisions/data-kind.ts';
 import { RunState } from '../../../src/library/run/state/run-state.ts';
-import { FORMATS } from '../../../src/library/sqlite/import-export/page-tables.ts';
+import { FORMATS } from '../../../src/library/run-format/page-tables.ts';
 import { checkLinearizable, counterModel } from '../../../src/verify/check/index.ts';
 import { giveCrashHints } from '../../support/crash-hints.ts';
 import { seedRange } from '../../support/proof.ts';

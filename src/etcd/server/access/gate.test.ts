@@ -19,7 +19,7 @@ import {
 } from '../formats/caller-header.ts';
 import { fromJson } from '../gateway/from-json.ts';
 import { ACCOUNT_CHANGES } from './account-changes.ts';
-import { Gate } from './gate.ts';
+import { AccessGate } from './gate.ts';
 import { rightsFrom } from './rights.ts';
 
 /** Stored in formats 4: root, a user app that may write the key k, permissions on, and a member's NOSPACE. */
@@ -50,7 +50,7 @@ const revoke = (user: string): Uint8Array =>
 /** The results of these commands, in one batch behind those of the sample. */
 function applied(...commands: Uint8Array[]): unknown[] {
   const kv = new KvMachine(new MemoryBackend());
-  new Gate(kv, null);
+  new AccessGate(kv, null);
   const all = [...SAMPLE.commands.map(hex => Buffer.from(hex, 'hex')), ...commands];
   return kv.apply(all.map(data => ({ data })))!.slice(-commands.length);
 }
@@ -87,7 +87,7 @@ test('a malformed request is refused, and a kind of a later release stops the me
 
 test("a leader's snapshot brings users, roles and alarms along", async () => {
   const kv = new KvMachine(new MemoryBackend());
-  const { alarms } = new Gate(kv, null);
+  const { alarms } = new AccessGate(kv, null);
   await kv.restore(AT, Readable.from([Buffer.from(SAMPLE.image, 'base64')]));
   expect(kv.apply([{ data: put(null) }, { data: put({ user: 'app' }) }])).toMatchObject([
     etcdErrors.userEmpty,

@@ -46,7 +46,7 @@ const CHANGES = new Map(
   Object.entries(ACCOUNT_CHANGES).map(([op, change]) => [change.tag, { op, ...change }]),
 );
 
-export class Gate implements CommandGate {
+export class AccessGate implements CommandGate {
   readonly accounts: Accounts;
   readonly alarms: AlarmTable;
   readonly audit: AuditLog | null;

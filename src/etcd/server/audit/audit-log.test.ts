@@ -6,7 +6,7 @@ import { apply, put } from '../../../../test/support/kv-commands.ts';
 import { until } from '../../../../test/support/process-wait.ts';
 import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
-import { Gate } from '../access/gate.ts';
+import { AccessGate } from '../access/gate.ts';
 import type { AuditConfig } from '../config/config.ts';
 import { silentLogger } from '../config/logger.ts';
 import { systemMemberHost } from '../member/system-host.ts';
@@ -23,7 +23,7 @@ function configOf(fileBytesMax = 1e6): AuditConfig & { directory: string } {
 async function run(config: AuditConfig, keys: string[], stored: string[] = []): Promise<unknown[]> {
   const kv = new KvMachine(new MemoryBackend());
   for (const key of stored) apply(kv, put(key, ''));
-  const { audit } = new Gate(kv, await openAuditLog(systemMemberHost, config, silentLogger));
+  const { audit } = new AccessGate(kv, await openAuditLog(systemMemberHost, config, silentLogger));
   for (const key of keys) apply(kv, put(key, 'secret'));
   await until('lines are written', () => audit!.queue.counts.written > 0);
   const lines = readFileSync(config.path, 'utf8').split('\n');

@@ -1,5 +1,5 @@
 // The server's state machine: the key-value store, the members' names and URLs, and the record of scheduled backups.
-// Store commands are passed on to the store through the Gate.
+// Store commands are passed on to the store through the AccessGate.
 
 import type { Stopwatch } from '../../../core/base/stopwatch.ts';
 import type {
@@ -10,7 +10,7 @@ import type {
 import type { Entry, LogId } from '../../../core/engine/raft/types.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 
-import { Gate } from '../access/gate.ts';
+import { AccessGate } from '../access/gate.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import {
   BACKUP_RECORD,
@@ -36,7 +36,7 @@ export interface MemberResult {
 
 export class ServerMachine implements Machine {
   readonly kv: KvMachine;
-  readonly gate: Gate;
+  readonly gate: AccessGate;
   /** Times each batch. */
   stopwatch: Stopwatch | null = null;
   backupRecord: BackupRecord = NO_BACKUP;
@@ -50,7 +50,7 @@ export class ServerMachine implements Machine {
     audit: AuditLog | null = null,
   ) {
     this.kv = kv;
-    this.gate = new Gate(kv, audit);
+    this.gate = new AccessGate(kv, audit);
     this.#memberChanged = memberChanged;
     this.#loadRecords();
   }

@@ -107,10 +107,6 @@ export class Connection {
   }
 
   /** The index up to which the tables include the cluster's commands. */
-  get page(): MembershipVersion | null {
-    return this.#guest.page;
-  }
-
   get index(): number {
     return this.#guest.index;
   }
@@ -120,7 +116,7 @@ export class Connection {
   }
 
   get membership(): MembershipVersion {
-    return this.#guest.page ?? BLANK;
+    return this.#guest.membership ?? BLANK;
   }
 
   get pending(): GuestCalls['pending'] {
@@ -246,7 +242,7 @@ export class Connection {
       ...this.#parts,
       links: this.#links,
       driver: { leader: NO_NODE, term: 0 },
-      pageChanged: () => this.#parts.clock.endOfTurn(() => this.#steer()),
+      membershipChanged: () => this.#parts.clock.endOfTurn(() => this.#steer()),
     });
   }
 
@@ -262,7 +258,7 @@ export class Connection {
       case 'news':
         this.#guest.update(from, message);
         // The leader may remember this client from before it tried another cluster.
-        if (this.#guest.page === null)
+        if (this.#guest.membership === null)
           this.#links.post([from], { kind: 'here', pageIndex: 0, lacksTables: false });
         return this.#advance();
       case 'tables':

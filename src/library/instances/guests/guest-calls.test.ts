@@ -12,7 +12,7 @@ test('calls wait in order while a new replica would refuse them as overloaded', 
   const calls = new GuestCalls({
     ...{ clock, isCatchingUp, birth: 1, requestTimeoutMs: 5000, entryBytesMax: 100 },
     links: { isUp: () => true, post() {} },
-    guest: { leader: NO_NODE, index: 0, page: null },
+    guest: { leader: NO_NODE, index: 0 },
     driver: { ...callerOf(({ data }) => void sent.push(...data)), whenApplied() {} },
     hasState: () => true,
   });

@@ -15,13 +15,13 @@ export interface GuestParts {
   readonly driver: Pick<Driver, 'leader' | 'term'>;
   /** A leader that is silent for this long no longer counts as the leader. */
   readonly silentMs: number;
-  pageChanged(): void;
+  membershipChanged(): void;
 }
 
 const NEVER = Number.NEGATIVE_INFINITY;
 
 export class Guest {
-  page: MembershipVersion | null = null;
+  membership: MembershipVersion | null = null;
   founded: LogIndex = 0;
   term: Term = 0;
   /** The tables include this cluster's lock and schedule commands up to this index; 0 before the first full copy. */
@@ -50,10 +50,10 @@ export class Guest {
   sendHeartbeat(): void {
     const { driver, links } = this.#parts;
     const leader = driver.term > this.term ? driver.leader : this.#leader;
-    if (this.page === null || !this.#isEmpty || !links.isUp(leader)) return;
+    if (this.membership === null || !this.#isEmpty || !links.isUp(leader)) return;
     const lacksTables = this.#shouldAsk;
     if (lacksTables) this.#askedAt = this.#parts.clock.now();
-    links.post([leader], { kind: 'here', pageIndex: this.page.index, lacksTables });
+    links.post([leader], { kind: 'here', pageIndex: this.membership.index, lacksTables });
   }
 
   update(from: NodeId, update: LeaderUpdate): void {
@@ -69,7 +69,7 @@ export class Guest {
   }
 
   tables({ index }: Tables, image: Uint8Array): void {
-    if (!this.#isEmpty || this.page === null || index <= this.index) return;
+    if (!this.#isEmpty || this.membership === null || index <= this.index) return;
     this.index = index;
     this.#hasGap = false;
     this.#askedAt = NEVER;
@@ -85,10 +85,10 @@ export class Guest {
     return this.#hasGap && this.#parts.clock.now() - this.#askedAt >= this.#parts.silentMs;
   }
 
-  #updateMembership(page: MembershipVersion): void {
-    if (page.index <= (this.page?.index ?? 0)) return;
-    this.page = page;
-    this.#parts.pageChanged();
+  #updateMembership(membership: MembershipVersion): void {
+    if (membership.index <= (this.membership?.index ?? 0)) return;
+    this.membership = membership;
+    this.#parts.membershipChanged();
   }
 
   #apply({ notes }: LeaderUpdate): void {

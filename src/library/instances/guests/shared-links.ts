@@ -27,7 +27,7 @@ export interface LinksOwner {
   readonly clock: Clock;
   card(): InstanceStatus;
   /** The newest committed configuration that the instance knows. */
-  page(): MembershipVersion;
+  membership(): MembershipVersion;
   hasState(): boolean;
   received(from: NodeId, guestMessage: GuestMessage, data: Uint8Array): void;
   connected(peer: NodeId): void;
@@ -83,10 +83,10 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   /** Guests are linked to all voters, so a new leader reaches them at once. */
   redial(): void {
     if (this.#closed !== null) return;
-    const page = this.#owner.page();
+    const membership = this.#owner.membership();
     const { id: self } = this.#owner.card();
-    const voters = [...page.members].filter(([id]) => isVoter(page.config, id));
-    const wanted = [...voters, ...(isVoter(page.config, self) ? page.guests : [])];
+    const voters = [...membership.members].filter(([id]) => isVoter(membership.config, id));
+    const wanted = [...voters, ...(isVoter(membership.config, self) ? membership.guests : [])];
     const known = new Set([self, ...this.#replicaPeers.map(({ id }) => id)]);
     const more = wanted
       .filter(([id]) => !known.has(id))
@@ -154,7 +154,7 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   }
 
   #addressOf(peer: NodeId): string[] {
-    const known = membersAndGuests(this.#owner.page()).get(peer);
+    const known = membersAndGuests(this.#owner.membership()).get(peer);
     return known === undefined ? [] : [known.address];
   }
 
@@ -165,7 +165,7 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   #acceptsLink(peer: NodeId, { cluster, birth, index }: Introduction): boolean {
     if (!this.#owner.hasState())
       return index !== 0 && cluster === this.#owner.card().promisedCluster;
-    const { guests, members } = this.#owner.page();
+    const { guests, members } = this.#owner.membership();
     return (guests.get(peer) ?? members.get(peer))?.birth === birth;
   }
 }

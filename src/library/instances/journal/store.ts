@@ -8,7 +8,7 @@ import { JOURNAL_UNAVAILABLE, JOURNAL_WITHDRAWN } from './texts.ts';
 
 /** A call gets more time for its data, as over a slow link. */
 const BYTES_PER_MS = 1000;
-const PAGE_MS = 10_000;
+const READ_MS = 10_000;
 
 export class JournalStore {
   readonly #store: CheckpointStore;
@@ -45,21 +45,21 @@ export class JournalStore {
   }
 
   async head(): Promise<DecodedRecord> {
-    return (await this.#page('last', 0)).at(-1) ?? { ...EMPTY_HEAD, entries: [] };
+    return (await this.#recordsAfter('last', 0)).at(-1) ?? { ...EMPTY_HEAD, entries: [] };
   }
 
   /** Some of the records after this sequence number; none only if there are none. */
-  page(after: number): Promise<DecodedRecord[]> {
-    return this.#page(after, PAGE_MS);
+  recordsAfter(after: number): Promise<DecodedRecord[]> {
+    return this.#recordsAfter(after, READ_MS);
   }
 
   async all(): Promise<DecodedRecord[]> {
     const { sequence: end } = await this.head();
     const records: DecodedRecord[] = [];
     for (let after = 0; after < end; after = records.at(-1)!.sequence) {
-      const page = await this.page(after);
-      if (page.length === 0) break;
-      for (const record of page) records.push(record);
+      const read = await this.recordsAfter(after);
+      if (read.length === 0) break;
+      for (const record of read) records.push(record);
     }
     return records;
   }
@@ -78,20 +78,20 @@ export class JournalStore {
   /** False also if the store can't tell, or fails: the other calls report that. */
   async lacksCheckpoint(): Promise<boolean> {
     const ask = async (signal: AbortSignal) => this.#store.hasCheckpoint?.({ signal });
-    return (await this.#calls.limited(ask, PAGE_MS).catch(() => true)) === false;
+    return (await this.#calls.limited(ask, READ_MS).catch(() => true)) === false;
   }
 
   /** Never rejects: the next checkpoint prunes again. */
   async prune(before: number): Promise<void> {
     const prune = (signal: AbortSignal) => this.#store.pruneJournal(before, { signal });
-    await this.#calls.limited(prune, PAGE_MS).catch(() => {});
+    await this.#calls.limited(prune, READ_MS).catch(() => {});
   }
 
   stop(): void {
     this.#calls.stop();
   }
 
-  async #page(after: number | 'last', moreMs: number): Promise<DecodedRecord[]> {
+  async #recordsAfter(after: number | 'last', moreMs: number): Promise<DecodedRecord[]> {
     const load = (signal: AbortSignal) => this.#store.loadJournal(after, { signal });
     const records = await this.#calls.limited(load, moreMs);
     if (records === null) {

@@ -51,7 +51,7 @@ export class CallRouter {
   readonly #policy: RoutePolicy;
   /** The calls that are held. The flag of each says whether it is the application's own call. */
   readonly #held: PendingCalls<boolean>;
-  readonly #target = { leader: NO_NODE, index: Number.POSITIVE_INFINITY, page: null };
+  readonly #target = { leader: NO_NODE, index: Number.POSITIVE_INFINITY };
   /** The application's commands in flight. They all take the same route, so that they stay in order. */
   readonly #commands = { count: 0, route: 'local' as CallRoute };
   #isStopped = false;

@@ -1,6 +1,6 @@
 // Recognizes a replacement in which the application would find none of its files, such as the parent of the right folder.
 
-import { type Path, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
+import { type Path, textOfPath } from '../../run-format/folder-entries.ts';
 import { listAt, statAt } from '../copy/disk.ts';
 import { newsAfter } from '../copy/ready-copy.ts';
 import type { Steps } from '../copy/steps.ts';

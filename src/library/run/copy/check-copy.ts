@@ -1,7 +1,7 @@
 // Rule 20: makes a copy that may hold anything equal to its tree. That also takes back what a failed start has changed.
 
 import * as fs from 'node:fs';
-import { type FileEntry, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
+import { type FileEntry, locate, type Path } from '../../run-format/folder-entries.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { inodeOf } from '../system/inode.ts';
 import { listAt, makeFolder, removeAt, statAt, targetAt } from './disk.ts';

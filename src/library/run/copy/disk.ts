@@ -10,7 +10,7 @@ import {
   type Path,
   parentOf,
   setAccess,
-} from '../../sqlite/import-export/folder-entries.ts';
+} from '../../run-format/folder-entries.ts';
 import type { Steps } from './steps.ts';
 
 /** The launcher can change a folder with these bits. */

@@ -9,8 +9,8 @@ import {
   locate,
   secondsOf,
   setAccess,
-} from '../../sqlite/import-export/folder-entries.ts';
-import { chunkPagesOf } from '../../sqlite/import-export/page-tables.ts';
+} from '../../run-format/folder-entries.ts';
+import { chunkPagesOf } from '../../run-format/page-tables.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { IS_LINUX, nextData } from '../system/linux.ts';
 import { accessIn } from './disk.ts';

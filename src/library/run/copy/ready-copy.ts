@@ -3,12 +3,12 @@
 
 import * as fs from 'node:fs';
 import type { Log } from '../../../core/base/log.ts';
-import type { Entry, FileEntry, Path } from '../../sqlite/import-export/folder-entries.ts';
-import { LAST_NUMBER, ROWS_MAX, type RowKey } from '../../sqlite/import-export/page-tables.ts';
+import type { Entry, FileEntry, Path } from '../../run-format/folder-entries.ts';
+import { LAST_NUMBER, ROWS_MAX, type RowKey } from '../../run-format/page-tables.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { checkCopy } from './check-copy.ts';
 import { removeAt, statAt, unlessGone } from './disk.ts';
-import { everyTenSeconds, paced, type Steps } from './steps.ts';
+import { everyTenSeconds, inSlices, type Steps } from './steps.ts';
 import { Tree } from './tree.ts';
 import { type News, updateCopy } from './update-copy.ts';
 
@@ -38,7 +38,7 @@ export class ReadyCopy {
   /** The next update builds a new one. */
   async remove(): Promise<void> {
     this.#forget();
-    await paced(removeAt(this.root));
+    await inSlices(removeAt(this.root));
   }
 
   /** The next update builds a new one. */
@@ -64,7 +64,7 @@ export class ReadyCopy {
     // Someone may have removed the copy or its contents, as to make room.
     if (this.#rootChangedNs() !== this.#leftChangedNs) this.checkQuickly();
     this.#mark = null;
-    this.#mark = await paced(this.#steps(current, known));
+    this.#mark = await inSlices(this.#steps(current, known));
     this.#stampsMs = null;
     this.#leftChangedNs = this.#rootChangedNs();
   }

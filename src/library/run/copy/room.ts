@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { hasCode } from '../../../core/base/files.ts';
-import type { Entry } from '../../sqlite/import-export/folder-entries.ts';
+import type { Entry } from '../../run-format/folder-entries.ts';
 
 /** Room for the growth of the application's WAL and of the node's log. */
 const SPARE_BYTES = 32 * 1024 * 1024;

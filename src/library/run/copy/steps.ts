@@ -9,7 +9,7 @@ const SLICE_MS = 5;
 const PROGRESS_MS = 10_000;
 
 /** Lets the event loop run between slices of work, so that the node keeps answering its peers. */
-export class Pace {
+export class TimeSlices {
   #until = performance.now() + SLICE_MS;
 
   get isDue(): boolean {
@@ -22,11 +22,11 @@ export class Pace {
   }
 }
 
-export async function paced<T>(steps: Steps<T>): Promise<T> {
-  for (const pace = new Pace(); ;) {
+export async function inSlices<T>(steps: Steps<T>): Promise<T> {
+  for (const slices = new TimeSlices(); ;) {
     const step = steps.next();
     if (step.done) return step.value;
-    if (pace.isDue) await pace.rest();
+    if (slices.isDue) await slices.rest();
   }
 }
 

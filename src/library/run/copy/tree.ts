@@ -2,7 +2,7 @@
 // single file is a tree whose root is that file. The ready copy hands its tree to the reader of an epoch, and gets it back.
 
 import type { BigIntStats } from 'node:fs';
-import { type Entry, type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
+import { type Entry, type Path, parentOf } from '../../run-format/folder-entries.ts';
 import { inodeOf } from '../system/inode.ts';
 
 export interface Item {

@@ -8,13 +8,8 @@ import {
   type FileEntry,
   locate,
   type Path,
-} from '../../sqlite/import-export/folder-entries.ts';
-import {
-  BLOCKS_MAX,
-  LAST_NUMBER,
-  ROWS_MAX,
-  type RowKey,
-} from '../../sqlite/import-export/page-tables.ts';
+} from '../../run-format/folder-entries.ts';
+import { BLOCKS_MAX, LAST_NUMBER, ROWS_MAX, type RowKey } from '../../run-format/page-tables.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { inodeOf } from '../system/inode.ts';
 import { type Copy, makeLink } from './check-copy.ts';

@@ -16,7 +16,7 @@ import { Background } from '../../sqlite/storage/background.ts';
 import { checkRoom } from '../copy/room.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
-import type { DatabaseFile, PathCost, StoredFile, StoredPages } from '../launcher/site.ts';
+import type { ApplicationData, PathCost, StoredFile, StoredPages } from '../launcher/site.ts';
 import { userOf } from '../process/process-list.ts';
 import type { Part } from '../state/page-writer.ts';
 import { accessOf, giveAccess } from './file-access.ts';
@@ -28,7 +28,7 @@ import { refuseWrites } from './stale-copy.ts';
 
 const SQLITE_CORRUPT = 11;
 
-export class LocalFile extends LocalData implements DatabaseFile {
+export class LocalFile extends LocalData implements ApplicationData {
   readonly isFolder = false;
   readonly database = this.path;
   /** The time of modification with which write() has left the file. */

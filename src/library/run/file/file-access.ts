@@ -3,7 +3,7 @@
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { chown as tryChown } from '../../sqlite/import-export/folder-entries.ts';
+import { chown as tryChown } from '../../run-format/folder-entries.ts';
 import type { FileAccess } from '../decisions/roster.ts';
 
 const STICKY = 0o1000;

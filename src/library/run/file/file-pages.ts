@@ -2,7 +2,7 @@
 
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
-import { chunkPagesOf, type FileSize, type Page } from '../../sqlite/import-export/page-tables.ts';
+import { chunkPagesOf, type FileSize, type Page } from '../../run-format/page-tables.ts';
 import type { StoredFile } from '../launcher/site.ts';
 import type { Part } from '../state/page-writer.ts';
 

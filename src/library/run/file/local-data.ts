@@ -7,12 +7,12 @@ import { renameDurably, writeSynced } from '../../../core/base/durable-files.ts'
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { systemHost } from '../../../core/base/system-host.ts';
+import { chunksOf } from '../../run-format/page-tables.ts';
 import { writeFolder } from '../../sqlite/import-export/export-folder.ts';
-import { chunksOf } from '../../sqlite/import-export/page-tables.ts';
 import { removeAt, removeWhatCan } from '../copy/disk.ts';
 import { newsAfter, ReadyCopy } from '../copy/ready-copy.ts';
 import { checkRoom, lackingBytes, type NoRoom, noRoomIn, roomOf } from '../copy/room.ts';
-import { paced } from '../copy/steps.ts';
+import { inSlices } from '../copy/steps.ts';
 import type { Found } from '../decisions/found-file.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { PathRecord } from './path-record.ts';
@@ -88,15 +88,15 @@ export abstract class LocalData {
 
   async keep(stored: StoredPages): Promise<string> {
     const target = join(this.folder, `replaced-${now()}${stored.isFolder ? '' : '.db'}`);
-    const [entries] = await paced(newsAfter(0, () => stored));
+    const [entries] = await inSlices(newsAfter(0, () => stored));
     await this.makeRoom(entries.values().reduce((sum, one) => sum + roomOf(one), 0));
-    await paced(removeAt(this.work));
+    await inSlices(removeAt(this.work));
     try {
       if (stored.isFolder) await writeFolder(this.work, entries, stored);
       else await writeSynced(systemHost, this.work, { content: chunksOf(stored, stored.chunk) });
       stored.checkIsCurrent();
     } catch (error) {
-      await paced(removeAt(this.work));
+      await inSlices(removeAt(this.work));
       throw error;
     }
     renameDurably(systemHost, this.work, target);
@@ -147,7 +147,7 @@ export abstract class LocalData {
   /** @param start The beginning of names in the launcher's folder. */
   protected async removeAllOf(start: string): Promise<void> {
     for (const path of this.#pathsOf(name => name.startsWith(start)))
-      await paced(removeWhatCan(path));
+      await inSlices(removeWhatCan(path));
   }
 
   protected async removeCopy(): Promise<void> {

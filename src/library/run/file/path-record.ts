@@ -8,7 +8,7 @@ import { writeDurably } from '../../../core/base/durable-files.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { FilePlace } from '../../../core/base/system-file-place.ts';
 import { systemHost } from '../../../core/base/system-host.ts';
-import type { FolderEntry, Path } from '../../sqlite/import-export/folder-entries.ts';
+import type { FolderEntry, Path } from '../../run-format/folder-entries.ts';
 import { type NativeDatabase, sqlite } from '../../sqlite/native.ts';
 import type { Position } from '../decisions/found-file.ts';
 import { isBusy } from './busy.ts';

@@ -2,7 +2,7 @@
 // names it, because answers have passed without it.
 
 import type { BigIntStats } from 'node:fs';
-import type { FileEntry, Path } from '../../sqlite/import-export/folder-entries.ts';
+import type { FileEntry, Path } from '../../run-format/folder-entries.ts';
 import { listAt, mtimeIn, statAt } from '../copy/disk.ts';
 import { hasStamp, type Item, type Tree } from '../copy/tree.ts';
 import { inodeOf } from '../system/inode.ts';

@@ -3,8 +3,8 @@
 
 import { createCipheriv, randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
-import { blocksOf, type FileEntry } from '../../sqlite/import-export/folder-entries.ts';
-import { chunkPagesOf } from '../../sqlite/import-export/page-tables.ts';
+import { blocksOf, type FileEntry } from '../../run-format/folder-entries.ts';
+import { chunkPagesOf } from '../../run-format/page-tables.ts';
 import type { Item } from '../copy/tree.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { IS_LINUX, nextData } from '../system/linux.ts';

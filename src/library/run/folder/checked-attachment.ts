@@ -5,8 +5,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../core/base/errors.ts';
 import { hasCode } from '../../../core/base/files.ts';
 import type { ProblemName } from '../../../shared/health/report.ts';
-import type { Path } from '../../sqlite/import-export/folder-entries.ts';
-import { Pace, paced, type Steps } from '../copy/steps.ts';
+import type { Path } from '../../run-format/folder-entries.ts';
+import { inSlices, type Steps, TimeSlices } from '../copy/steps.ts';
 import type { Tree } from '../copy/tree.ts';
 import type { Changes, StartContext, StoredPages } from '../launcher/site.ts';
 import type { Attachment, Running } from '../wal/follow-database.ts';
@@ -46,7 +46,7 @@ export class CheckedAttachment implements Attachment {
     const signal = AbortSignal.any([application.signal, this.#closed.signal]);
     const paths = (): readonly string[] => (layout.allowsStoredPath ? [] : context.privatePaths());
     if (context.isFirstStart)
-      await paced(untilAborted(this.#checkFirstStart(paths()), signal)).catch(error => {
+      await inSlices(untilAborted(this.#checkFirstStart(paths()), signal)).catch(error => {
         if (!hasCode(error, 'EACCES', 'EPERM')) throw error;
         throw new Error(
           `the launcher can't check the application's files: ${messageOf(error)}. Make that path readable for the launcher, or give it to --ignore`,
@@ -146,9 +146,9 @@ function* untilAborted<T>(steps: Steps<T>, signal: AbortSignal): Steps<T> {
 }
 
 async function slowly<T>(steps: Steps<T>): Promise<T> {
-  for (const pace = new Pace(); ;) {
+  for (const slices = new TimeSlices(); ;) {
     const step = steps.next();
     if (step.done) return step.value;
-    if (pace.isDue) await pause(REST_MS).then(() => pace.rest());
+    if (slices.isDue) await pause(REST_MS).then(() => slices.rest());
   }
 }

@@ -8,7 +8,7 @@ import { renameDurably } from '../../../core/base/durable-files.ts';
 import { systemHost } from '../../../core/base/system-host.ts';
 import { isInside } from '../../../core/base/system-path.ts';
 import { unreachable } from '../../../core/engine/raft/assert.ts';
-import { locate, parentOf } from '../../sqlite/import-export/folder-entries.ts';
+import { locate, parentOf } from '../../run-format/folder-entries.ts';
 import { walk } from '../copy/disk.ts';
 import {
   type DataKind,

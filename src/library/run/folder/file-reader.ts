@@ -10,7 +10,7 @@ import {
   locate,
   type Path,
   parentOf,
-} from '../../sqlite/import-export/folder-entries.ts';
+} from '../../run-format/folder-entries.ts';
 import { accessIn, mtimeIn, unlessGone } from '../copy/disk.ts';
 import { type Item, stamp } from '../copy/tree.ts';
 import { headerOf } from '../file/file-pages.ts';

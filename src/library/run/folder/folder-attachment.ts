@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import type { Log } from '../../../core/base/log.ts';
 import { isInside } from '../../../core/base/system-path.ts';
-import { type Path, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
+import { type Path, textOfPath } from '../../run-format/folder-entries.ts';
 import type { Item } from '../copy/tree.ts';
 import { targetOf } from '../file/local-data.ts';
 import { databasesOf } from '../file/other-state.ts';

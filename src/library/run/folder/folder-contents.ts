@@ -2,8 +2,8 @@
 
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
+import { type FolderEntry, locate, type Path } from '../../run-format/folder-entries.ts';
 import { syncAt } from '../../sqlite/import-export/export-folder.ts';
-import { type FolderEntry, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
 import { accessIn, listAt, statAt, targetAt, unlock, walk } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
 import { chunksWithData } from './data-chunks.ts';

@@ -6,9 +6,9 @@
 
 import { hasCode } from '../../../core/base/files.ts';
 import type { Log } from '../../../core/base/log.ts';
-import { type Access, type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
+import { type Access, type Path, parentOf } from '../../run-format/folder-entries.ts';
 import { statAt } from '../copy/disk.ts';
-import { everyTenSeconds, Pace, paced, type Steps } from '../copy/steps.ts';
+import { everyTenSeconds, inSlices, type Steps, TimeSlices } from '../copy/steps.ts';
 import type { Item, Tree } from '../copy/tree.ts';
 import type { Changes } from '../launcher/site.ts';
 import type { DirectCheck } from '../process/direct-writes.ts';
@@ -148,7 +148,7 @@ export class FolderReader implements Changes {
   }
 
   rescan(): void {
-    this.beforeNextBatch(() => paced(this.#auditAll()));
+    this.beforeNextBatch(() => inSlices(this.#auditAll()));
   }
 
   /** No further answer passes. */
@@ -223,13 +223,13 @@ export class FolderReader implements Changes {
     try {
       const begunAtMs = Date.now();
       watcher.read();
-      yield* this.#paced(this.#readChanged(!watcher.hasEvents && round === 1, false));
+      yield* this.#inSlices(this.#readChanged(!watcher.hasEvents && round === 1, false));
       const isAtOneMoment = databases.mark();
       const { changes } = this.batch;
       watcher.read();
       if (!isAtOneMoment || !watcher.isQuiet) return false;
       if (this.#open.count > 0 || !watcher.hasEvents) {
-        yield* this.#paced(this.#readChanged(!watcher.hasEvents, true));
+        yield* this.#inSlices(this.#readChanged(!watcher.hasEvents, true));
         watcher.read();
       }
       this.#checkIsOpen();
@@ -258,15 +258,15 @@ export class FolderReader implements Changes {
     yield* this.#surveyor.readChanged(scans);
   }
 
-  async *#paced(steps: ReadSteps): AsyncGenerator<Part, void> {
+  async *#inSlices(steps: ReadSteps): AsyncGenerator<Part, void> {
     this.#checkIsOpen();
-    const pace = new Pace();
+    const slices = new TimeSlices();
     for (const step of steps) {
       if (step instanceof Promise) await step;
       if (step === 'land' || this.batch.isFull)
         yield* this.#staged(this.batch.stage(step === 'land'));
-      if (pace.isDue) {
-        await pace.rest();
+      if (slices.isDue) {
+        await slices.rest();
         // The launcher's own listings make events too.
         this.#watcher.read();
       }

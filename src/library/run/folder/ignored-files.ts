@@ -4,15 +4,10 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Log } from '../../../core/base/log.ts';
-import {
-  locate,
-  type Path,
-  parentOf,
-  textOfPath,
-} from '../../sqlite/import-export/folder-entries.ts';
+import { locate, type Path, parentOf, textOfPath } from '../../run-format/folder-entries.ts';
 import { listAt, makeParents, moveInto, removeAt, removeWhatCan, statAt } from '../copy/disk.ts';
 import type { ReadyCopy } from '../copy/ready-copy.ts';
-import { paced, type Steps } from '../copy/steps.ts';
+import { inSlices, type Steps } from '../copy/steps.ts';
 import type { Tree } from '../copy/tree.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import type { Layout } from './layout.ts';
@@ -75,7 +70,7 @@ export class IgnoredFiles {
     const { layout, folder, log } = this.#parts;
     if (layout.ignored.length === 0) return;
     const target = join(folder, `ignored-${batch}`);
-    const paths = await paced(linkIgnored(tree, layout, target));
+    const paths = await inSlices(linkIgnored(tree, layout, target));
     if (paths.length === 0) return;
     log(
       'warn',
@@ -86,7 +81,7 @@ export class IgnoredFiles {
   /** Resolves to whether there were any. */
   async #move(from: string, to: string): Promise<boolean> {
     const { layout } = this.#parts;
-    return layout.ignored.length > 0 && paced(moveIgnored(from, to, layout));
+    return layout.ignored.length > 0 && inSlices(moveIgnored(from, to, layout));
   }
 }
 

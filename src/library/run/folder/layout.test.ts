@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { pathOfText } from '../../sqlite/import-export/folder-entries.ts';
+import { pathOfText } from '../../run-format/folder-entries.ts';
 import { findEarlierFolder } from './earlier-node.ts';
 import { type FolderSettings, layoutOf } from './layout.ts';
 import { LocalFolder } from './local-folder.ts';

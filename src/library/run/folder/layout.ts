@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { dirname, isAbsolute, relative, resolve } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
 import { isInside } from '../../../core/base/system-path.ts';
-import { type Path, pathOfText, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
+import { type Path, pathOfText, textOfPath } from '../../run-format/folder-entries.ts';
 import { targetOf } from '../file/local-data.ts';
 import { statOf } from '../file/sqlite-files.ts';
 import { insideMatcher, outsideMatcher, patternOf } from './ignore-patterns.ts';

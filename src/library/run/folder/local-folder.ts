@@ -12,16 +12,16 @@ import {
   type Path,
   parentOf,
   textOfPath,
-} from '../../sqlite/import-export/folder-entries.ts';
+} from '../../run-format/folder-entries.ts';
 import { makeFolder, moveAt, OWNER_BITS, removeAt, statAt, walk } from '../copy/disk.ts';
 import type { Mark } from '../copy/ready-copy.ts';
 import { lackingBytes } from '../copy/room.ts';
-import { everyTenSeconds, paced } from '../copy/steps.ts';
+import { everyTenSeconds, inSlices } from '../copy/steps.ts';
 import { Tree } from '../copy/tree.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import { isOfSystem, LocalData, now } from '../file/local-data.ts';
 import { removeAll, statOf } from '../file/sqlite-files.ts';
-import type { DatabaseFile, PathCost, StoredPages } from '../launcher/site.ts';
+import type { ApplicationData, PathCost, StoredPages } from '../launcher/site.ts';
 import { writerIn } from '../process/open-files.ts';
 import type { Batch } from '../state/page-writer.ts';
 import { type FileSystem, testFileSystem } from './file-system.ts';
@@ -48,7 +48,7 @@ const ROOM_RETRY_MS = 30_000;
 /** A placeholder follows the cluster's paths at most this often, because making it delays the log's syncs. */
 const PLACEHOLDER_MS = 30_000;
 
-export class LocalFolder extends LocalData implements DatabaseFile {
+export class LocalFolder extends LocalData implements ApplicationData {
   readonly isFolder = true;
   readonly database: string | undefined;
   readonly layout: Layout;
@@ -100,7 +100,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     const { isOwn, isFolder, since = Infinity } = this.record.recorded;
     const epoch = { from: since, until: this.record.modifiedMs };
     const origin =
-      isOwn && isFolder ? await paced(originOf(this.layout, stored, epoch)) : 'unknown';
+      isOwn && isFolder ? await inSlices(originOf(this.layout, stored, epoch)) : 'unknown';
     // Data that is ahead of the cluster may be the only copy of its writes.
     this.#isOfCrash = origin === 'ofEpoch' && this.record.batch <= stored.batch;
     // Without a batch, those are the files of a first start that has failed.
@@ -108,7 +108,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   }
 
   hasAllOf(stored: StoredPages): Promise<boolean> {
-    return paced(hasAllOf(this.path, stored));
+    return inSlices(hasAllOf(this.path, stored));
   }
 
   /** Each entry has its own. */
@@ -122,7 +122,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     );
     this.#hashed = {
       stamp,
-      hash: await paced(hashOf(this.path, this.layout.isIgnored, onProgress)),
+      hash: await inSlices(hashOf(this.path, this.layout.isIgnored, onProgress)),
     };
     return this.#hashed.hash;
   }
@@ -150,8 +150,8 @@ export class LocalFolder extends LocalData implements DatabaseFile {
       this.record.write({ cluster, isFolder: true, ...(as === 'ready' && { isOwn: true }) });
     this.#removePlaceholder();
     if (as === 'original') await this.#ignored.takeFromPath();
-    await (as === 'ready' ? this.removeCopy() : paced(removeAt(target)));
-    await paced(moveAt(path, target));
+    await (as === 'ready' ? this.removeCopy() : inSlices(removeAt(target)));
+    await inSlices(moveAt(path, target));
     systemFiles.syncDirectorySync(this.folder);
     if (as === 'ready') this.#ignored.cameWithFolder();
     if (as === 'ready' || this.written !== null) copy.distrust(mark);
@@ -283,7 +283,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   }
 
   override checkLinks(source: string): Promise<void> {
-    return paced(refuseOutsideLinks(this.layout, source));
+    return inSlices(refuseOutsideLinks(this.layout, source));
   }
 
   /** The application begins on the user's empty folders and ignored files. */
@@ -305,13 +305,13 @@ export class LocalFolder extends LocalData implements DatabaseFile {
   async #giveBack(): Promise<void> {
     const { folders = [] } = this.record.recorded;
     this.#removePlaceholder();
-    for (const entry of folders) await paced(makeFolder(this.path, entry));
+    for (const entry of folders) await inSlices(makeFolder(this.path, entry));
     if (folders.length > 0) await this.#ignored.returnToPath();
     this.record.write({ cluster: 0, isFolder: true });
   }
 
   #contents() {
-    return paced(contentsOf(this.path, this.layout.isIgnored));
+    return inSlices(contentsOf(this.path, this.layout.isIgnored));
   }
 
   /** The record keeps its paths until its next change. */
@@ -329,7 +329,7 @@ export class LocalFolder extends LocalData implements DatabaseFile {
     await this.#ignored.takeFromPath();
     const made = foldersOf(path, () => false).slice(1);
     for (const entry of made) this.#madeFolders.set(entry.paths[0]!, entry);
-    await paced(removeEmpty(path)).catch(async (error: unknown) => {
+    await inSlices(removeEmpty(path)).catch(async (error: unknown) => {
       if (!isOfSystem(error)) throw error;
       // It may have a folder of another user.
       await this.move('found');

@@ -9,7 +9,7 @@ import {
   type FileEntry,
   type Path,
   textOfPath,
-} from '../../sqlite/import-export/folder-entries.ts';
+} from '../../run-format/folder-entries.ts';
 import { accessIn, statAt } from '../copy/disk.ts';
 import { hasStamp, type Item } from '../copy/tree.ts';
 import type { Part } from '../state/page-writer.ts';

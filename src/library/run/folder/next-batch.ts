@@ -5,7 +5,7 @@ import {
   type Entry,
   encodeEntry,
   type Path,
-} from '../../sqlite/import-export/folder-entries.ts';
+} from '../../run-format/folder-entries.ts';
 import {
   BLOCKS_MAX,
   type Blocks,
@@ -13,7 +13,7 @@ import {
   entryNumberOf,
   FOLDER_SIZE,
   type Page,
-} from '../../sqlite/import-export/page-tables.ts';
+} from '../../run-format/page-tables.ts';
 import type { Item, Tree } from '../copy/tree.ts';
 import type { Part } from '../state/page-writer.ts';
 

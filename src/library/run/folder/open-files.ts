@@ -7,7 +7,7 @@
 import * as fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { type FileEntry, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
+import { type FileEntry, locate, type Path } from '../../run-format/folder-entries.ts';
 import { statAt } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
 import type { Item } from '../copy/tree.ts';

@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { testDirectory } from '../../../../test/support/directories.ts';
-import { paced } from '../copy/steps.ts';
+import { inSlices } from '../copy/steps.ts';
 import { layoutOf } from './layout.ts';
 import { findOutsideFiles } from './outside-files.ts';
 
@@ -25,7 +25,7 @@ async function found(files: string[], since = 0): Promise<string[]> {
   const mounts = Object.entries(MOUNTS).map(([path, type]) => ({ path: join(top, path), type }));
   const own = [join(top, 'data/node')];
   const search = { layout: layoutOf(settings, {}), own, mounts, since };
-  return (await paced(findOutsideFiles(search))).map(path => relative(top, path)).sort();
+  return (await inSlices(findOutsideFiles(search))).map(path => relative(top, path)).sort();
 }
 
 const onUnix = test.runIf(process.platform !== 'win32');

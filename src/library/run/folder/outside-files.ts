@@ -3,7 +3,7 @@
 
 import * as fs from 'node:fs';
 import { hasCode } from '../../../core/base/files.ts';
-import { type Path, pathOfText, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
+import { type Path, pathOfText, textOfPath } from '../../run-format/folder-entries.ts';
 import { listAt, statAt } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
 import { isOnNetwork, isWithin, type Mount } from '../decisions/link-targets.ts';

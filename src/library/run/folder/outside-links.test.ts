@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { paced } from '../copy/steps.ts';
+import { inSlices } from '../copy/steps.ts';
 import { isOnNetwork, mayBeCode } from '../decisions/link-targets.ts';
 import { layoutOf } from './layout.ts';
 import { mountsIn } from './mounts.ts';
@@ -37,7 +37,7 @@ function machine() {
   };
   const targets = async (search: Partial<LinkSearch> = {}) => {
     const links = new OutsideLinks({ layout, source: dir, surroundings, ...search });
-    return (await paced(links.all())).map(({ target }) => relative(top, target));
+    return (await inSlices(links.all())).map(({ target }) => relative(top, target));
   };
   return { top, dir, targets };
 }

@@ -4,12 +4,7 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { hasCode } from '../../../core/base/files.ts';
-import {
-  locate,
-  type Path,
-  pathOfText,
-  textOfPath,
-} from '../../sqlite/import-export/folder-entries.ts';
+import { locate, type Path, pathOfText, textOfPath } from '../../run-format/folder-entries.ts';
 import { listAt, statAt, targetAt, walk } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
 import { isOnNetwork, isWithin, type Mount, mayBeCode } from '../decisions/link-targets.ts';

@@ -1,6 +1,6 @@
 // Counts the batches and bytes of each file, so that the status can name a log or a cache that turns each page into a write.
 
-import { type Path, textOfPath } from '../../sqlite/import-export/folder-entries.ts';
+import { type Path, textOfPath } from '../../run-format/folder-entries.ts';
 import type { PathCost } from '../launcher/site.ts';
 
 /** Together they cover the minute in which the status counts the batches. */

@@ -5,7 +5,7 @@
 // part of it into folders of the user.
 
 import * as fs from 'node:fs';
-import { locate, type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
+import { locate, type Path, parentOf } from '../../run-format/folder-entries.ts';
 import { listAt, statAt, unlock } from '../copy/disk.ts';
 import type { Tree } from '../copy/tree.ts';
 

@@ -1,9 +1,9 @@
 // Reads a folder on which no application runs as one batch: the first data of a cluster, or a replacement.
 
 import type { Log } from '../../../core/base/log.ts';
-import type { FolderEntry } from '../../sqlite/import-export/folder-entries.ts';
+import type { FolderEntry } from '../../run-format/folder-entries.ts';
 import { treeOf } from '../copy/ready-copy.ts';
-import { paced } from '../copy/steps.ts';
+import { inSlices } from '../copy/steps.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import { writerIn } from '../process/open-files.ts';
 import type { Part } from '../state/page-writer.ts';
@@ -27,7 +27,7 @@ export async function* readFolder(given: FolderSource): AsyncGenerator<Part, voi
     throw new Error(
       `process ${writer.pid} has ${writer.path} open, and its later writes would be lost. Stop it first`,
     );
-  const tree = await paced(treeOf(stored));
+  const tree = await inSlices(treeOf(stored));
   // An export is private, and the application may run as another user.
   const root = source === layout.path ? undefined : (tree.at('')?.entry as FolderEntry | undefined);
   const reader = new FolderReader({

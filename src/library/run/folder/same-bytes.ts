@@ -2,7 +2,7 @@
 // time of change of every file, and must not cost a whole copy with each restart.
 
 import * as fs from 'node:fs';
-import { locate, type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
+import { locate, type Path, parentOf } from '../../run-format/folder-entries.ts';
 import { mtimeIn, statAt, targetAt, walk } from '../copy/disk.ts';
 import { comparedChunks } from '../copy/file-bytes.ts';
 import { treeOf } from '../copy/ready-copy.ts';

@@ -1,13 +1,8 @@
 // Rule 32: searches the folder's files and links for the paths of the members' folders.
 
 import * as fs from 'node:fs';
-import {
-  blocksOf,
-  locate,
-  type Path,
-  textOfPath,
-} from '../../sqlite/import-export/folder-entries.ts';
-import { chunksWithRows } from '../../sqlite/import-export/page-tables.ts';
+import { blocksOf, locate, type Path, textOfPath } from '../../run-format/folder-entries.ts';
+import { chunksWithRows } from '../../run-format/page-tables.ts';
 import { targetAt, unlessGone, walk } from '../copy/disk.ts';
 import type { Steps } from '../copy/steps.ts';
 import type { Tree } from '../copy/tree.ts';

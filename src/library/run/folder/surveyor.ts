@@ -9,7 +9,7 @@ import {
   fileEntry,
   type Path,
   parentOf,
-} from '../../sqlite/import-export/folder-entries.ts';
+} from '../../run-format/folder-entries.ts';
 import { accessIn, listAt, mtimeIn, statAt, targetAt } from '../copy/disk.ts';
 import { hasStamp, type Item } from '../copy/tree.ts';
 import { inodeOf } from '../system/inode.ts';

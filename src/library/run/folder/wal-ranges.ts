@@ -2,7 +2,7 @@
 // no frame that its index has counted, and ignores all frames from the first one with another salt on.
 
 import * as fs from 'node:fs';
-import { type FileEntry, locate, type Path } from '../../sqlite/import-export/folder-entries.ts';
+import { type FileEntry, locate, type Path } from '../../run-format/folder-entries.ts';
 import type { Item } from '../copy/tree.ts';
 import { IS_LINUX, isByteLocked } from '../system/linux.ts';
 import { HEADER_BYTES, OPEN_LOCK_BYTE, readPosition, type WalPosition } from '../wal/wal-index.ts';

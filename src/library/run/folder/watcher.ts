@@ -3,7 +3,7 @@
 
 import * as fs from 'node:fs';
 import { hasCode } from '../../../core/base/files.ts';
-import { childOf, locate, type Path, parentOf } from '../../sqlite/import-export/folder-entries.ts';
+import { childOf, locate, type Path, parentOf } from '../../run-format/folder-entries.ts';
 import type { Item } from '../copy/tree.ts';
 import { addWatch, openInotify, readEvents, removeWatch } from '../system/linux.ts';
 

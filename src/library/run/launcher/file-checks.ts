@@ -1,8 +1,8 @@
 // Schedules the keeper's checks of the path while no application runs on this node. They come one at a time.
 
 import { messageOf } from '../../../core/base/errors.ts';
+import type { DataKeeper } from './data-keeper.ts';
 import type { EpochParts } from './epoch.ts';
-import type { FileKeeper } from './file-keeper.ts';
 
 const CHECK_MS = 1000;
 /** A copy that has not been up to date for this long no longer counts. */
@@ -11,14 +11,14 @@ const CURRENT_MS = 10_000;
 export class FileChecks {
   /** The check in progress. It never rejects. */
   pending: Promise<void> | null = null;
-  readonly #keeper: FileKeeper;
+  readonly #keeper: DataKeeper;
   readonly #parts: Pick<EpochParts, 'clock' | 'log'>;
   #dueAt = 0;
   #problem: string | null = null;
   /** The beginning of the last check that has succeeded, or else of the first one. Null until that has begun. */
   #currentAt: number | null = null;
 
-  constructor(keeper: FileKeeper, parts: Pick<EpochParts, 'clock' | 'log'>) {
+  constructor(keeper: DataKeeper, parts: Pick<EpochParts, 'clock' | 'log'>) {
     this.#keeper = keeper;
     this.#parts = parts;
   }

@@ -13,7 +13,7 @@ import {
   type SuccessionFacts,
   unfitMembers,
 } from '../decisions/succession.ts';
-import type { DatabaseFile } from './site.ts';
+import type { ApplicationData } from './site.ts';
 
 const FLAG_STEPS = {
   file: 'The cluster replicates one file. Restart the nodes that have --dir with --file-only.',
@@ -27,7 +27,7 @@ export function statusOf(
   facts: SuccessionFacts,
   epoch: number,
   nameOf: NameOf,
-  file: DatabaseFile,
+  file: ApplicationData,
 ): ApplicationFacts {
   const { serving, release, failure, launchers } = facts.roster;
   const active = serving?.epoch === epoch ? nameOf(serving.node) : null;
@@ -51,7 +51,7 @@ export function statusOf(
   };
 }
 
-function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: DatabaseFile): string {
+function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: ApplicationData): string {
   const { roster, members, hasData, queue } = facts;
   if (members.length === 0) return 'This node has not joined its cluster yet.';
   if (queue[0] !== undefined) return `It is starting or stopping on ${nameOf(queue[0])}.`;
@@ -84,7 +84,7 @@ function waitForRelease({ release, launchers }: Roster, ids: NodeId[], nameOf: N
 export function problemsOf(
   facts: SuccessionFacts,
   nameOf: NameOf,
-  file: DatabaseFile,
+  file: ApplicationData,
 ): LocalProblem[] {
   const { launchers } = facts.roster;
   const own = launchers[facts.self];

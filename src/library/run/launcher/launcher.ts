@@ -11,7 +11,7 @@ import type { Lock } from '../../../shared/coordination/locks/lock.ts';
 import type { ApplicationFacts, ApplicationStatus } from '../../../shared/health/application.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import type { Candidate } from '../../node/parts/application-port.ts';
-import { FORMATS } from '../../sqlite/import-export/page-tables.ts';
+import { FORMATS } from '../../run-format/page-tables.ts';
 import {
   EMPTY_ROSTER,
   failed,
@@ -36,6 +36,7 @@ import {
   type SuccessionFacts,
 } from '../decisions/succession.ts';
 import { otherKindOf, RunState, UnusableState } from '../state/run-state.ts';
+import { DataKeeper } from './data-keeper.ts';
 import { ElectionChores } from './election-chores.ts';
 import {
   ELECTION,
@@ -46,7 +47,6 @@ import {
   type Outcome,
 } from './epoch.ts';
 import { FileChecks } from './file-checks.ts';
-import { FileKeeper } from './file-keeper.ts';
 import { awaitLastBatch } from './last-batch.ts';
 import { problemsOf, statusOf } from './launcher-status.ts';
 import { PlaceRecord } from './place-record.ts';
@@ -91,7 +91,7 @@ export class Launcher implements Router {
   readonly #parts: EpochParts;
   readonly #gauges: Gauges;
   readonly #servingLog: ServingLog;
-  readonly #keeper: FileKeeper;
+  readonly #keeper: DataKeeper;
   readonly #checks: FileChecks;
   readonly #chores: ElectionChores;
   readonly #ports: PortChecks;
@@ -123,7 +123,7 @@ export class Launcher implements Router {
     const { node, site } = given;
     const { clock, log } = node.inspector;
     const state = new RunState(node);
-    this.#keeper = new FileKeeper({ node, state, file: site.file, log });
+    this.#keeper = new DataKeeper({ node, state, file: site.file, log });
     this.#checks = new FileChecks(this.#keeper, { clock, log });
     this.#parts = {
       ...{ ...given, state, clock, log },

@@ -10,7 +10,7 @@ import type {
   PageRow,
   RowKey,
   StoredBlocks,
-} from '../../sqlite/import-export/page-tables.ts';
+} from '../../run-format/page-tables.ts';
 import type { Found, Position } from '../decisions/found-file.ts';
 import type { FileAccess } from '../decisions/roster.ts';
 import type { Batch } from '../state/page-writer.ts';
@@ -45,13 +45,13 @@ export interface StoredPages extends StoredFile, StoredBlocks {
 }
 
 export interface Site {
-  readonly file: DatabaseFile;
+  readonly file: ApplicationData;
   /** Starts the command on the file that is at the path, or on none. */
   start(): Promise<Application>;
 }
 
 /** A single file, or a folder. Its calls come one at a time, and except for access(), costliestPaths(), reached() and markAhead() never while an application runs. */
-export interface DatabaseFile {
+export interface ApplicationData {
   readonly path: string;
   /** The folder with the launcher's records and the files that it has moved. */
   readonly folder: string;

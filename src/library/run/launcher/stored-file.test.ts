@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { FORMATS, LAST_NUMBER } from '../../sqlite/import-export/page-tables.ts';
+import { FORMATS, LAST_NUMBER } from '../../run-format/page-tables.ts';
 import { storedFile } from './stored-file.ts';
 
 function setUp(format: number) {

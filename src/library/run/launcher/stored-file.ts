@@ -1,11 +1,6 @@
 // Gives the launcher's machine a view of the data in the local state.
 
-import {
-  FORMATS,
-  HOLES_FORMAT,
-  LAST_NUMBER,
-  type Pointer,
-} from '../../sqlite/import-export/page-tables.ts';
+import { FORMATS, HOLES_FORMAT, LAST_NUMBER, type Pointer } from '../../run-format/page-tables.ts';
 import type { RunState } from '../state/run-state.ts';
 import type { StoredPages } from './site.ts';
 

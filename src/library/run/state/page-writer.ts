@@ -4,12 +4,8 @@
 //
 // A part is a binary command, or a drafted transaction if it has a change of the roster.
 
-import { ADD_SEQUENCE } from '../../sqlite/import-export/page-command.ts';
-import {
-  type Statements,
-  type StoredPart,
-  writePart,
-} from '../../sqlite/import-export/page-parts.ts';
+import { ADD_SEQUENCE } from '../../run-format/page-command.ts';
+import { type Statements, type StoredPart, writePart } from '../../run-format/page-parts.ts';
 import {
   type FileSize,
   formatOf,
@@ -18,7 +14,7 @@ import {
   type Pointer,
   READ_POINTER,
   type RowKey,
-} from '../../sqlite/import-export/page-tables.ts';
+} from '../../run-format/page-tables.ts';
 import type { RosterChange } from '../decisions/roster.ts';
 import { Deposed, PartSender } from './part-sender.ts';
 import { changeRoster, type RunState } from './run-state.ts';

@@ -1,6 +1,6 @@
 import { setImmediate as settle } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { encodePageCommand, PageReply } from '../../sqlite/import-export/page-command.ts';
+import { encodePageCommand, PageReply } from '../../run-format/page-command.ts';
 import { Deposed, PartSender } from './part-sender.ts';
 
 const PAGES = [[1, new Uint8Array(512).fill(1)]] as const;

@@ -1,11 +1,7 @@
 // Sends the parts of one epoch as binary commands (page-command.ts), several at a time, and repeats them until their outcome is known.
 
-import {
-  encodePageCommand,
-  PageReply,
-  type Position,
-} from '../../sqlite/import-export/page-command.ts';
-import type { StoredPart } from '../../sqlite/import-export/page-parts.ts';
+import { encodePageCommand, PageReply, type Position } from '../../run-format/page-command.ts';
+import type { StoredPart } from '../../run-format/page-parts.ts';
 import type { RunState } from './run-state.ts';
 import { SentRows } from './sent-rows.ts';
 

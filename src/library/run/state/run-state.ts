@@ -4,9 +4,7 @@ import { pause } from '../../../core/base/clock.ts';
 import { KontikiError, messageOf, TRANSIENT_CODES } from '../../../core/base/errors.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
-import type { Database, SqlValue } from '../../sqlite/database.ts';
-import { queryOf } from '../../sqlite/engine/query.ts';
-import type { Statements } from '../../sqlite/import-export/page-parts.ts';
+import type { Statements } from '../../run-format/page-parts.ts';
 import {
   type Blocks,
   checkedPointer,
@@ -22,7 +20,9 @@ import {
   readChunk,
   readEntries,
   readRows,
-} from '../../sqlite/import-export/page-tables.ts';
+} from '../../run-format/page-tables.ts';
+import type { Database, SqlValue } from '../../sqlite/database.ts';
+import { queryOf } from '../../sqlite/engine/query.ts';
 import type { SqlDraft } from '../../sqlite/machine/drafts.ts';
 import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
 import { backupRefusalOf, type DataKind, refusalOf } from '../decisions/data-kind.ts';

@@ -1,6 +1,6 @@
 // A bounded cache of the rows that an epoch has written last, so that their next change can be sent as a patch.
 
-import type { Page } from '../../sqlite/import-export/page-tables.ts';
+import type { Page } from '../../run-format/page-tables.ts';
 
 const BYTES_MAX = 8 * 1024 * 1024;
 /** The memory of a row beside its bytes. */

@@ -1,7 +1,7 @@
 // Deletes the rows that no longer count, in steps: those that a staged batch has replaced, and blocks beyond a file's end.
 
-import { blockCountOf, decodeEntry } from '../../sqlite/import-export/folder-entries.ts';
-import type { Statements } from '../../sqlite/import-export/page-parts.ts';
+import { blockCountOf, decodeEntry } from '../../run-format/folder-entries.ts';
+import type { Statements } from '../../run-format/page-parts.ts';
 import {
   BLOCKS_MAX,
   blockNumberOf,
@@ -11,7 +11,7 @@ import {
   POINTER_TABLE,
   type Pointer,
   type RowKey,
-} from '../../sqlite/import-export/page-tables.ts';
+} from '../../run-format/page-tables.ts';
 
 export const PAGES = 'kontiki_run_pages';
 /** The bytes of blocks that one transaction deletes. */

@@ -3,7 +3,7 @@
 
 import { readSync } from 'node:fs';
 import { endianness } from 'node:os';
-import type { FileSize } from '../../sqlite/import-export/page-tables.ts';
+import type { FileSize } from '../../run-format/page-tables.ts';
 
 export interface WalPosition extends FileSize {
   /** Changes whenever the WAL begins again. */

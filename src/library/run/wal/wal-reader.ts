@@ -6,7 +6,7 @@
 
 import * as fs from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { FileSize } from '../../sqlite/import-export/page-tables.ts';
+import type { FileSize } from '../../run-format/page-tables.ts';
 import { type NativeDatabase, resultCodeOf, sqlite } from '../../sqlite/native.ts';
 import { Background } from '../../sqlite/storage/background.ts';
 import { isBusy } from '../file/busy.ts';

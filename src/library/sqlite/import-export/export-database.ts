@@ -9,14 +9,7 @@ import { systemHost } from '../../../core/base/system-host.ts';
 import { type BackupBytes, BackupReader } from '../../node/backups/format.ts';
 import { partsOf } from '../../node/durable/durable-machine.ts';
 import { DURABLE_STATE, readImage, takeNames } from '../../node/formats/machine-image.ts';
-import { isLocalError } from '../engine/failures.ts';
-import { sqlite } from '../native.ts';
-import { quoted } from '../sql/tokens.ts';
-import { Background } from '../storage/background.ts';
-import { WITHOUT_RECORDS } from '../storage/storage.ts';
-import { type BackupPoint, imageAt } from './backup-point.ts';
-import { writeFolder } from './export-folder.ts';
-import type { Entry } from './folder-entries.ts';
+import type { Entry } from '../../run-format/folder-entries.ts';
 import {
   type Blocks,
   checkedPointer,
@@ -28,7 +21,14 @@ import {
   READ_POINTER,
   readChunk,
   readEntries,
-} from './page-tables.ts';
+} from '../../run-format/page-tables.ts';
+import { isLocalError } from '../engine/failures.ts';
+import { sqlite } from '../native.ts';
+import { quoted } from '../sql/tokens.ts';
+import { Background } from '../storage/background.ts';
+import { WITHOUT_RECORDS } from '../storage/storage.ts';
+import { type BackupPoint, imageAt } from './backup-point.ts';
+import { writeFolder } from './export-folder.ts';
 import { pathOf } from './path-of.ts';
 
 const FULL_TEXT_TABLES = `SELECT json_group_array(name) AS names FROM sqlite_schema

@@ -13,8 +13,8 @@ import {
   parentOf,
   secondsOf,
   setAccess,
-} from './folder-entries.ts';
-import { chunksWithRows, type StoredBlocks } from './page-tables.ts';
+} from '../../run-format/folder-entries.ts';
+import { chunksWithRows, type StoredBlocks } from '../../run-format/page-tables.ts';
 
 /** Syncs of different files overlap. */
 const WRITERS = 4;

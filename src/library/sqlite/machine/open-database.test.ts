@@ -1,8 +1,8 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
-import { ADD_SEQUENCE, encodePageCommand } from '../import-export/page-command.ts';
-import { PAGE_TABLES } from '../import-export/page-tables.ts';
+import { ADD_SEQUENCE, encodePageCommand } from '../../run-format/page-command.ts';
+import { PAGE_TABLES } from '../../run-format/page-tables.ts';
 import { OpenDatabase } from './open-database.ts';
 
 const HOST = { explain: () => null, hasDrafts: true, failed() {}, warn() {} };

@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { walk } from '../../../../src/library/run/copy/disk.ts';
 import { DEPTH_MAX } from '../../../../src/library/run/folder/surveyor.ts';
-import { locate } from '../../../../src/library/sqlite/import-export/folder-entries.ts';
+import { locate } from '../../../../src/library/run-format/folder-entries.ts';
 import { IS_PROOF } from '../../../support/proof.ts';
 import { FailingCalls } from './failing-calls.ts';
 import { type Machine, machines, save } from './machines.ts';

@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { walk } from '../../../../src/library/run/copy/disk.ts';
-import { locate } from '../../../../src/library/sqlite/import-export/folder-entries.ts';
+import { locate } from '../../../../src/library/run-format/folder-entries.ts';
 import { Dice } from '../../../support/dice.ts';
 import { IS_PROOF } from '../../../support/proof.ts';
 import { FailingCalls, type Fault } from './failing-calls.ts';

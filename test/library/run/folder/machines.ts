@@ -6,7 +6,7 @@ import { offered, registered } from '../../../../src/library/run/decisions/roste
 import { FolderAttachment } from '../../../../src/library/run/folder/folder-attachment.ts';
 import { layoutOf } from '../../../../src/library/run/folder/layout.ts';
 import { LocalFolder } from '../../../../src/library/run/folder/local-folder.ts';
-import { FileKeeper } from '../../../../src/library/run/launcher/file-keeper.ts';
+import { DataKeeper } from '../../../../src/library/run/launcher/data-keeper.ts';
 import { NEVER, oneNode, openGate } from './one-node.ts';
 
 export type Node = Awaited<ReturnType<typeof oneNode>>;
@@ -16,7 +16,7 @@ export class Machine {
   readonly own: string;
   readonly log: string[] = [];
   folder!: LocalFolder;
-  keeper!: FileKeeper;
+  keeper!: DataKeeper;
   ignored = ['cache'];
   #attachment: FolderAttachment | null = null;
   readonly #node: Node;
@@ -40,7 +40,7 @@ export class Machine {
     this.folder = new LocalFolder(layoutOf({ ...settings, dir: this.path, files: [] }, {}), log);
     const members = { list: () => this.#members.map(id => ({ id })) };
     const node = { id: this.#id, cluster: 1, members };
-    this.keeper = new FileKeeper({ node, state, file: this.folder, log } as never);
+    this.keeper = new DataKeeper({ node, state, file: this.folder, log } as never);
     await state.change(registered(this.#id, settings, this.#members), NEVER);
     for (const id of this.#members.filter(one => one !== this.#id))
       await state.change(offered(id, { kind: 'none' }), NEVER);

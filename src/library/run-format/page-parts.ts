@@ -1,8 +1,10 @@
 // The effect of one part of a batch of `kontiki run` on its tables. A drafted transaction and the binary command
 // (page-command.ts) both run it. The log does not record these statements for the command, so their effect must never change.
 
-import type { Row, SqlValue } from '../database.ts';
 import { type Page, POINTER_TABLE, type Pointer } from './page-tables.ts';
+
+type SqlValue = null | number | bigint | string | Uint8Array;
+type Row = Record<string, SqlValue>;
 
 export interface Statements {
   /** Returns the number of changed rows. */

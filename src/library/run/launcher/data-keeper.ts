@@ -3,19 +3,19 @@
 
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
-import type { Pointer } from '../../sqlite/import-export/page-tables.ts';
+import type { Pointer } from '../../run-format/page-tables.ts';
 import { type FileAction, type FileFacts, fileAction } from '../decisions/found-file.ts';
 import { type Offer, offered, replacing, seeded, withAccess } from '../decisions/roster.ts';
 import { firstData } from '../decisions/succession.ts';
 import { Deposed, type PageWriter } from '../state/page-writer.ts';
 import { otherKindOf, type RunNode, type RunState } from '../state/run-state.ts';
-import type { DatabaseFile, StoredPages } from './site.ts';
+import type { ApplicationData, StoredPages } from './site.ts';
 import { storedFile } from './stored-file.ts';
 
 interface KeeperParts {
   readonly node: RunNode;
   readonly state: RunState;
-  readonly file: DatabaseFile;
+  readonly file: ApplicationData;
   readonly log: Log;
 }
 
@@ -30,7 +30,7 @@ interface Replacement {
 /** The error of a replacement whose batch was proposed. */
 export class MayHaveCommitted extends Error {}
 
-export class FileKeeper {
+export class DataKeeper {
   replacement: Replacement | null = null;
   readonly #parts: KeeperParts;
 
@@ -224,7 +224,7 @@ export class FileKeeper {
     this.#parts.file.reached(pointer.batch);
   }
 
-  #read(source: string, writer: PageWriter): ReturnType<DatabaseFile['read']> {
+  #read(source: string, writer: PageWriter): ReturnType<ApplicationData['read']> {
     const { state, file } = this.#parts;
     return file.read(source, storedFile(state, writer.pointer));
   }

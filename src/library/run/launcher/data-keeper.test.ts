@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
-import { FORMATS } from '../../sqlite/import-export/page-tables.ts';
+import { FORMATS } from '../../run-format/page-tables.ts';
 import type { Found } from '../decisions/found-file.ts';
 import { EMPTY_ROSTER, type Offer, type Roster, type RosterChange } from '../decisions/roster.ts';
 import { Deposed } from '../state/page-writer.ts';
-import { FileKeeper, MayHaveCommitted } from './file-keeper.ts';
+import { DataKeeper, MayHaveCommitted } from './data-keeper.ts';
 
 const NEVER = new AbortController().signal;
 const NONE: Found = { kind: 'none', cluster: 0, leftAt: null };
@@ -77,7 +77,7 @@ function setUp({ found, batch, size = 1, offer, seed, file: more }: Given) {
   };
   const members = { list: () => [{ id: 1 }, { id: 2 }].slice(0, size) };
   const log = (_: string, text: string) => void logged.push(text);
-  const keeper = new FileKeeper({
+  const keeper = new DataKeeper({
     node: { id: 1, cluster: 7, members },
     state,
     file,

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { pageTables } from '../../../../test/support/page-tables.ts';
+import { pageTables } from '../../../test/support/page-tables.ts';
 import { applyPageCommand, encodePageCommand, PageCommands, PageReply } from './page-command.ts';
 import { type StoredPart, writePart } from './page-parts.ts';
 import type { Page } from './page-tables.ts';

@@ -6,7 +6,7 @@
 // The second form of a row is a patch: it has the runs of bytes that differ from the stored row. The pointer's column
 // `sequence` counts the commands, so each is applied once and in order, however it was retried or delayed.
 
-import { ByteReader, ByteWriter } from '../../../core/engine/wire/bytes.ts';
+import { ByteReader, ByteWriter } from '../../core/engine/wire/bytes.ts';
 import { newestBytesOf, type Statements, type StoredPart, writePart } from './page-parts.ts';
 import { type Page, type PageRow, POINTER_TABLE } from './page-tables.ts';
 

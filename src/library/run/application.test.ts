@@ -51,13 +51,13 @@ async function started(script: string) {
 }
 
 describe.runIf(HAS_PROCESS_LIST)('an application', () => {
-  test('rules 2 and 5: it gets its own port on loopback, and is refused unless it opens the file', async () => {
+  test('rules private-port and file-in-use: it gets its own port on loopback, and is refused unless it opens the file', async () => {
     const { application, attach, line } = await started('echo $HOST:$PORT >"$OUT"; sleep 60');
     expect([line, application.port === 80]).toEqual([`127.0.0.1:${application.port}`, false]);
     await expect(attach()).rejects.toThrow('has not opened');
   });
 
-  test('rules 4 and 11: its file goes to WAL mode, and a stop ends a server outside its group', async () => {
+  test('rules first-batch and orderly-stop: its file goes to WAL mode, and a stop ends a server outside its group', async () => {
     const server = `exec 9<"$DB"; echo $$ >"$OUT"; exec sleep 60`;
     const { application, attach, path, line } = await started(`setsid sh -c '${server}' & wait`);
     expect(fs.existsSync(`${path}-wal`)).toBe(false);

@@ -130,7 +130,7 @@ export class LocalApplication implements Application {
     this.#parts.data.local.stillOwns();
   }
 
-  /** Rule 18. */
+  /** Rule `lost-locks`. */
   #lostLocks(pid: number, mustRestart: boolean): void {
     const { log } = this.#parts;
     if (!this.#hasWarnedOfLocks)

@@ -1,4 +1,4 @@
-// Rule 29: keeps an empty node from opening while this machine is a member of a running cluster with the other flag.
+// Rule `data-kind`: keeps an empty node from opening while this machine is a member of a running cluster with the other flag.
 
 import { join } from 'node:path';
 import { invalid } from '../../core/base/check-options.ts';

@@ -1,4 +1,4 @@
-// Chooses between a single file and a folder, checks those settings, and takes the path (rules 15, 28 and 29).
+// Chooses between a single file and a folder, checks those settings, and takes the path (rules `set-aside`, `folder-limits` and `data-kind`).
 
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -45,7 +45,7 @@ export function dataDirOf(settings: DataSettings, given: string | undefined): st
   return targetOf(resolve(given ?? join(ownFolderOf(path), 'node')));
 }
 
-/** Rule 32. Undefined without --dir. @param address The node's address for its peers. */
+/** Rule `same-path`. Undefined without --dir. @param address The node's address for its peers. */
 export function placeOf(settings: DataSettings, address: string): Place | undefined {
   if (!('dir' in settings)) return undefined;
   const machine = isLoopback(hostOf(address)) ? LOOPBACK_MACHINE : hostname();

@@ -23,17 +23,17 @@ test.each([
   ['172.17.0.1', AT_ADDRESSES, false, '172.17.0.1', '10.0.0.2', true],
   ['10.0.0.2', AT_ADDRESSES, false, '10.0.0.2', '10.0.0.2', false],
 ])(
-  'rule 44: with HOST=%s, peers on other machines use the address in their list (%#)',
+  'rule bound-address: with HOST=%s, peers on other machines use the address in their list (%#)',
   (given, members, isContainer, host, advertised, isOpenToPeers) => {
     expect(listeningOf(given, members, isContainer)).toEqual({ host, advertised, isOpenToPeers });
   },
 );
 
-test('rule 44: peers on other machines open no application to the network', () => {
+test('rule bound-address: peers on other machines open no application to the network', () => {
   expect(() => listeningOf(undefined, SPREAD, false)).toThrow('needs HOST');
 });
 
-test('rule 43: only a launcher on loopback needs no --proxies', () => {
+test('rule trusted-proxies: only a launcher on loopback needs no --proxies', () => {
   for (const host of ['127.0.0.1', 'localhost', '::1'])
     expect(proxiesAt(host, undefined)).toBe('none');
   for (const host of [undefined, '0.0.0.0', '::', '10.0.0.1', 'b.shop']) {

@@ -19,7 +19,7 @@ export interface Listening {
   readonly advertised: string;
 }
 
-/** Rule 44. An application stays on loopback, as it may have been without the launcher, unless HOST or a container opens it. */
+/** Rule `bound-address`. An application stays on loopback, as it may have been without the launcher, unless HOST or a container opens it. */
 export function listeningOf(
   given: string | undefined,
   { self, declared }: DiskMembers,
@@ -40,7 +40,7 @@ export function listeningOf(
   return { host: given, isOpenToPeers, advertised: isAtOwn ? own : given };
 }
 
-/** Rule 43. No default is right both with and without a load balancer. */
+/** Rule `trusted-proxies`. No default is right both with and without a load balancer. */
 export function proxiesAt(host: string | undefined, given: Proxies | undefined): Proxies {
   if (given !== undefined || (host !== undefined && isLoopback(host))) return given ?? 'none';
   throw invalid(

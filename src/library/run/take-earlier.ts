@@ -1,4 +1,4 @@
-// Rule 29: opens the node in the launcher's folder that it has had with the other flag, and renames that folder only if the
+// Rule `data-kind`: opens the node in the launcher's folder that it has had with the other flag, and renames that folder only if the
 // cluster's pointer allows the present flag.
 
 import { setTimeout as pause } from 'node:timers/promises';

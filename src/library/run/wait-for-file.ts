@@ -1,4 +1,4 @@
-// Rule 15: waits for another launcher to release the file, as when a deploy starts the new container before it stops the old.
+// Rule `set-aside`: waits for another launcher to release the file, as when a deploy starts the new container before it stops the old.
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Log } from '../../core/base/log.ts';

@@ -17,7 +17,7 @@ async function expectWorking(service: LeasedService, nodes: Replica[], ms: numbe
   }
 }
 
-describe('rule 1: renewal and release', () => {
+describe('rule renewal: renewal and release', () => {
   test('isolated replicas without mailboxes run each job once', async () => {
     const service = new LeasedService();
     const { sendMessage, takeMessages, ...store } = service.store.connect();
@@ -132,7 +132,7 @@ describe('rule 1: renewal and release', () => {
   });
 });
 
-describe('rule 2: takeover', () => {
+describe('rule takeover: takeover', () => {
   test('without a complete journal the newest state wins, even if its candidate comes later', async () => {
     const service = new LeasedService();
     const [leader] = await service.cluster(1, NO_STORE);
@@ -205,7 +205,7 @@ describe('rule 2: takeover', () => {
   });
 });
 
-describe('rule 3: a failing store', () => {
+describe('rule freshness: a failing store', () => {
   const FAULTS = ['down', 'hanging', 'read-only'] as const;
 
   test.each(FAULTS)(
@@ -278,7 +278,7 @@ describe('rule 3: a failing store', () => {
   });
 });
 
-describe('rule 4: the replaced cluster', () => {
+describe('rule replacement: the replaced cluster', () => {
   test('the successor of a holder without a journal waits for its longest lock', async () => {
     const service = new LeasedService();
     const [old] = await service.cluster(1);
@@ -428,7 +428,7 @@ describe('what a successor starts from', () => {
   });
 });
 
-describe('rule 5: resets', () => {
+describe('rule resets: resets', () => {
   function behindMesh({ network }: LeasedService) {
     const kind = memoryTransport(network);
     const create: typeof kind.create = request => {

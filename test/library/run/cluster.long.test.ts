@@ -93,7 +93,7 @@ describe('three launchers', { timeout: 180_000 }, () => {
       expect([failures, await first.call('get', 'slow')]).toEqual([[], calls]);
       expect(cluster.starts.slice(1).length).toBeLessThanOrEqual(2);
       expect((await first.call('env')).VERSION).toBe('v2');
-      // Rule 20.
+      // Rule `ready-copy`.
       const active = await cluster.active();
       const [{ page_count: pages }] = await active.call('sql', 'PRAGMA page_count');
       const copies = cluster.others(active).map(({ file }) => `${file}.kontiki/ready.db`);
@@ -127,7 +127,7 @@ describe('three launchers', { timeout: 180_000 }, () => {
     expect(metrics).toContain(`active="${active.name}",release="v1"} 1`);
     expect(metrics).toContain(`failed_on="${failedOn}",release="v\\"2",exit_code="3"}`);
 
-    // Rule 17.
+    // Rule `placeholder`.
     expect(() => withFile(standby.file, db => db.exec('CREATE TABLE t (a)'))).toThrow(
       'unable to open',
     );

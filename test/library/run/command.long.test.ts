@@ -52,7 +52,7 @@ const keptBy = ({ file }: Member, prefix: string) =>
     );
 
 describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
-  test('rules 2 and 4: the application makes its own file, on loopback and without the secret', async () => {
+  test('rules private-port and first-batch: the application makes its own file, on loopback and without the secret', async () => {
     const env = {
       KONTIKI_SECRET: 'the-secret-of-the-peers',
       DATA_DIR: 'its own',
@@ -69,7 +69,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     );
   });
 
-  test('rule 11: the death of the launcher kills the application, and loses no write', async () => {
+  test('rule orderly-stop: the death of the launcher kills the application, and loses no write', async () => {
     await using cluster = await running();
     const { member } = cluster;
     const pid = await member.call('pid');
@@ -100,7 +100,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(await member.call('get', 'a')).toBe(1);
   });
 
-  test('rule 15: a file that is changed right after a crash is set aside', async () => {
+  test('rule set-aside: a file that is changed right after a crash is set aside', async () => {
     await using cluster = await running();
     const { member } = cluster;
     await member.call('add', 'a');
@@ -145,7 +145,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(keptBy(member, 'found').map(path => query(path, COUNTER))).toContain(3);
   });
 
-  test('rule 18: a read stays right after the application has closed its -shm file, until a large WAL restarts it', async () => {
+  test('rule lost-locks: a read stays right after the application has closed its -shm file, until a large WAL restarts it', async () => {
     await using cluster = await running({ env: { SET_UP: 'PRAGMA synchronous = OFF' } });
     const { member } = cluster;
     const report = `
@@ -173,7 +173,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(member.log).not.toContain('the run has ended');
   });
 
-  test('rule 11: the death of the launcher kills a server in another session, without the mark in its environment', async () => {
+  test('rule orderly-stop: the death of the launcher kills a server in another session, without the mark in its environment', async () => {
     const script = 'exec setsid --fork --wait env -u _KONTIKI_START "$0" --no-warnings "$1"';
     await using cluster = await running({ command: ['sh', '-c', script, process.execPath, APP] });
     const pid = await cluster.member.call('pid');
@@ -201,7 +201,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(fs.statSync((await cluster.active()).file)).toMatchObject({ uid, gid, mode: 0o100640 });
   });
 
-  test('rules 11 and 16: a stop waits for requests and the whole group, and leaves a file that the user may change', async () => {
+  test('rules orderly-stop and single-node: a stop waits for requests and the whole group, and leaves a file that the user may change', async () => {
     await using cluster = await running({
       env: { ON_TERM: 'write' },
       flags: ['--stop-timeout', '90s'],
@@ -220,7 +220,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   test.runIf(process.platform === 'linux')(
-    'rule 11: a daemon of a failed start is ended too',
+    'rule orderly-stop: a daemon of a failed start is ended too',
     async () => {
       const program = `const daemon = require('node:child_process').spawn('sleep', ['120'], { detached: true, stdio: 'ignore' });
       console.log('the daemon is ' + daemon.pid); daemon.unref()`;
@@ -230,7 +230,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     },
   );
 
-  test('rule 16: the file that one node has left begins a cluster of three', async () => {
+  test('rule single-node: the file that one node has left begins a cluster of three', async () => {
     await using cluster = await Launchers.create(3);
     const [first, second] = cluster.members as [Member, Member];
     await first.start({ env: { KONTIKI_PEERS: undefined, KONTIKI_ADDRESS: undefined } }).ready();
@@ -241,7 +241,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(await second.call('add', 'a')).toBe(2);
   });
 
-  test('rule 11: an application that ignores the signal is killed at its limit', async () => {
+  test('rule orderly-stop: an application that ignores the signal is killed at its limit', async () => {
     await using cluster = await running({
       env: { ON_TERM: 'ignore' },
       flags: ['--stop-timeout', '3s'],
@@ -251,7 +251,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(cluster.member.log).toContain('was killed');
   });
 
-  test('rules 4, 14 and 16: a file with a WAL is taken whole, and a failed start leaves it as it was', async () => {
+  test('rules first-batch, first-data and single-node: a file with a WAL is taken whole, and a failed start leaves it as it was', async () => {
     await using cluster = await lone();
     const { member } = cluster;
     const program = `const db = new (require('node:sqlite').DatabaseSync)(process.argv[1]);
@@ -273,7 +273,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     expect(query(member.file, COUNTER)).toBe(41);
   });
 
-  test('rules 14 and 15: a copy of an earlier cluster makes it wait, and a file of the user is set aside', async () => {
+  test('rules first-data and set-aside: a copy of an earlier cluster makes it wait, and a file of the user is set aside', async () => {
     await using cluster = await running();
     const { member } = cluster;
     await member.call('add', 'a');
@@ -296,7 +296,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     );
   });
 
-  test('rule 15: a second node waits for the same path, also through a link, until a signal', async () => {
+  test('rule set-aside: a second node waits for the same path, also through a link, until a signal', async () => {
     await using cluster = await running();
     await using other = await lone();
     fs.symlinkSync(cluster.member.file, other.member.file);
@@ -313,7 +313,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     ['its own port', 'SIGKILL'],
     ['the same port', 'SIGTERM'],
   ] as const)(
-    'rule 15: an overlapping deploy with %s takes over after %s',
+    'rule set-aside: an overlapping deploy with %s takes over after %s',
     async ([port, signal]) => {
       await using cluster = await running();
       const old = cluster.member;
@@ -332,7 +332,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     },
   );
 
-  test('rule 9: the answer of an application that overwrites its file does not pass', async () => {
+  test('rule epoch-end: the answer of an application that overwrites its file does not pass', async () => {
     await using cluster = await running();
     const { member } = cluster;
     await member.call('add', 'a');
@@ -360,7 +360,7 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
     ]);
   });
 
-  test('rule 5: a server that connects for each request is accepted, also at its second start', async () => {
+  test('rule file-in-use: a server that connects for each request is accepted, also at its second start', async () => {
     await using cluster = await lone();
     const { member } = cluster;
     for (const _ of [1, 2]) {
@@ -370,19 +370,19 @@ describe.concurrent('kontiki run', { timeout: 120_000 }, () => {
   });
 
   const REFUSALS: Record<string, (member: Member, port: number) => [Start, string | RegExp]> = {
-    'rule 5: a wrong file': ({ folder, file }) => [
+    'rule file-in-use: a wrong file': ({ folder, file }) => [
       { file: join(folder, 'typo.db') },
       `It has ${file} open. Set --file`,
     ],
-    'rule 5: a wrong file that exists': ({ folder }) => {
+    'rule file-in-use: a wrong file that exists': ({ folder }) => {
       makeFile(join(folder, 'old.db'), 1);
       return [{ file: join(folder, 'old.db') }, /has not opened \S+old.db/];
     },
-    'rule 5: a file that only the migration uses': ({ folder }) => [
+    'rule file-in-use: a file that only the migration uses': ({ folder }) => [
       { command: migrateAndServe(join(folder, 'other.db')) },
       /has not opened \S+data.db/,
     ],
-    'rule 3: a wrong ready path': () => [
+    'rule ready-check: a wrong ready path': () => [
       { ready: '/nothing', flags: ['--start-timeout', '5s'] },
       'GET /nothing answers 404. --ready must',
     ],

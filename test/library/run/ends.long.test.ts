@@ -1,4 +1,4 @@
-// Rules 37 to 39 in virtual time: the last batch of a stop, a batch that does not fit, and standbys without a current copy.
+// The ends of an epoch, in virtual time: the last batch of a stop, a batch that does not fit, and standbys without a current copy.
 
 import { describe, expect, test } from 'vitest';
 import { applicationOf, counterOf, healthOf, launcherOf, serving } from './scenes.ts';
@@ -12,7 +12,7 @@ function savesAtEnd(machine: Machine, lastBatchMs: number): Machine {
   return machine;
 }
 
-describe('rule 37', () => {
+describe('rule last-batch', () => {
   test("the last batch gets the rest of the stop's time", async () => {
     await using world = await serving();
     const first = savesAtEnd(world.active!, 0.75 * STOP_MS);
@@ -95,7 +95,7 @@ describe('rule 37', () => {
   });
 });
 
-describe('rule 38', () => {
+describe('rule disk-reserve', () => {
   /** Resolves to whether the application still serves after its file has grown by 1 MiB. */
   async function grows(world: VirtualLaunchers, full: readonly Machine[]): Promise<boolean> {
     for (const { disk } of full) disk.freeBytes = 60 * 2 ** 20;
@@ -122,7 +122,7 @@ describe('rule 38', () => {
   });
 });
 
-describe('rule 39', () => {
+describe('rule unfit-standby', () => {
   const verdictOf = (world: VirtualLaunchers) => {
     const { health, canLose, problems } = world.cluster
       .node(world.active!.id)

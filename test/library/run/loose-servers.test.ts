@@ -28,7 +28,7 @@ async function withStoppedTime<T>(work: () => Promise<T>): Promise<T> {
 
 describe.each(['active', 'standby'] as const)('through the %s node', entry => {
   test.each(['GET GET POST GET', 'GET POST POST', 'POST POST GET GET PUT'])(
-    'rule 45: a server that closes without saying so answers %s',
+    'rule connection-reuse: a server that closes without saying so answers %s',
     async methods => {
       const nodes = await proxiesBefore(await answeringOnce());
       const agent = new http.Agent({ keepAlive: true });
@@ -40,7 +40,7 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
     },
   );
 
-  test("rule 42: a redirect has the client's port", async () => {
+  test("rule redirects: a redirect has the client's port", async () => {
     const nodes = await setUp(({ socket }, response) =>
       response.writeHead(302, { Location: `http://shop:${socket.localPort}/a` }).end(),
     );
@@ -76,7 +76,7 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
   });
 });
 
-describe('rule 45', () => {
+describe('rule connection-reuse', () => {
   test('the ready path shows whether a server keeps its connections', async () => {
     const ready = { path: '/', headers: {} };
     const { local } = await setUp();

@@ -8,7 +8,7 @@ import { kontiki, Launchers } from './launchers.ts';
 
 const POLL = { timeout: 60_000, interval: 200 };
 
-test('rule 21: a move fails no request, and the log says why the application stops', async () => {
+test('rule chosen-node: a move fails no request, and the log says why the application stops', async () => {
   await using cluster = await Launchers.start(3);
   const from = await cluster.active();
   const [to, other] = cluster.others(from);

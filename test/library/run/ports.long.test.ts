@@ -1,4 +1,4 @@
-// Rules 40, 41, 43 and 44 with real launchers, in a network namespace. tunnel.test.ts has the relay and its gate.
+// Rules `tcp-gate`, `open-ports`, `trusted-proxies` and `bound-address` with real launchers, in a network namespace. tunnel.test.ts has the relay and its gate.
 
 import { describe, expect, test } from 'vitest';
 import { hasProgram, requirement } from '../../support/requirements.ts';

@@ -41,13 +41,13 @@ async function start(...before: string[]) {
 const canRun = HAS_PROCESS_LIST && ['python3', 'setsid'].every(hasProgram);
 
 describe.runIf(canRun)('a thread that outlives the main thread', { timeout: 120_000 }, () => {
-  test('rule 11: a stop waits for it', async () => {
+  test('rule orderly-stop: a stop waits for it', async () => {
     const { group, pid } = await start();
     expect(group.processes).toEqual([pid]);
     expect([await group.stop(100), isAlive(pid)]).toEqual([false, false]);
   });
 
-  test('rule 11: it is killed if it has left the group', async () => {
+  test('rule orderly-stop: it is killed if it has left the group', async () => {
     const { group, pid } = await start('setsid', '--fork');
     await group.kill();
     await expect.poll(() => isAlive(pid)).toBe(false);
@@ -68,7 +68,7 @@ describe.runIf(canRun)('a server in its own process group', { timeout: 120_000 }
   test.runIf(['bash', 'script'].every(hasProgram)).each([
     ['a shell with job control', ['bash', '-c', 'set -m; sleep 100 & wait %1']],
     ['script', ['script', '-qefc', 'sleep 100', '/dev/null']],
-  ])('rule 8: %s goes on after a suspension', async (_, command) => {
+  ])('rule wal-limit: %s goes on after a suspension', async (_, command) => {
     const group = new ProcessGroup(command, process.env);
     onTestFinished(() => group.kill());
     const stats = () => group.processes.map(pid => fs.readFileSync(`/proc/${pid}/stat`, 'latin1'));
@@ -87,21 +87,26 @@ describe.runIf(canRun)('a server in its own process group', { timeout: 120_000 }
     ['a wrapper that passes no signal on', ['setsid', '--fork', '--wait']],
     ['a supervisor that does', ['sh', '-c', FORWARDING, 'sh']],
     ['no parent', ['setsid', '--fork']],
-  ])('rules 8 and 11: with %s, it is suspended, and gets one SIGTERM', async (_, wrapper) => {
-    const folder = testDirectory();
-    const path = join(folder, 'lines');
-    fs.writeFileSync(path, '');
-    const lines = () => fs.readFileSync(path, 'latin1').split('\n').slice(0, -1);
-    const group = new ProcessGroup([...wrapper, 'bash', '-c', SERVER, path], process.env);
-    onTestFinished(() => group.kill());
-    const pid = await until(
-      () => lines()[0],
-      () => 'the server has not started',
-    );
-    const stat = () => fs.readFileSync(`/proc/${pid}/stat`, 'latin1');
-    await group.whileSuspended(async () => void (await until(() => stat().includes(') T '), stat)));
-    expect([await group.stop(60_000), lines()]).toEqual([true, [pid, 'term']]);
-  });
+  ])(
+    'rules wal-limit and orderly-stop: with %s, it is suspended, and gets one SIGTERM',
+    async (_, wrapper) => {
+      const folder = testDirectory();
+      const path = join(folder, 'lines');
+      fs.writeFileSync(path, '');
+      const lines = () => fs.readFileSync(path, 'latin1').split('\n').slice(0, -1);
+      const group = new ProcessGroup([...wrapper, 'bash', '-c', SERVER, path], process.env);
+      onTestFinished(() => group.kill());
+      const pid = await until(
+        () => lines()[0],
+        () => 'the server has not started',
+      );
+      const stat = () => fs.readFileSync(`/proc/${pid}/stat`, 'latin1');
+      await group.whileSuspended(
+        async () => void (await until(() => stat().includes(') T '), stat)),
+      );
+      expect([await group.stop(60_000), lines()]).toEqual([true, [pid, 'term']]);
+    },
+  );
 });
 
 const NAMESPACE = ['--user', '--map-root-user', '--pid', '--kill-child', '--mount-proc'];
@@ -135,7 +140,7 @@ test.runIf(hasNamespaces)(
 );
 
 test.runIf(HAS_PROCESS_LIST)(
-  'rule 11: the command ends with a launcher that dies before its watchdog has got the group',
+  'rule orderly-stop: the command ends with a launcher that dies before its watchdog has got the group',
   { timeout: 60_000 },
   async () => {
     const source = join(import.meta.dirname, '../../../src/library/run/process/process-group.ts');

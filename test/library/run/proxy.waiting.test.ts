@@ -231,7 +231,7 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
     expect(client.received).toMatch(/^HTTP\/1.1 101.*\r\n\r\nhello$/s);
   });
 
-  test('rule 12: a request waits while no application serves, and gets 100 Continue only then', async () => {
+  test('rule held-requests: a request waits while no application serves, and gets 100 Continue only then', async () => {
     const { seen, local, ...nodes } = await setUp(hashing);
     nodes.active.router.route = null;
     const { request, answered } = open(nodes[entry].port, {
@@ -334,7 +334,7 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
 
 describe('the proxy', () => {
   test.runIf(HAS_PROCESS_LIST)(
-    'rule 9: an upload counts only while the application reads it',
+    'rule epoch-end: an upload counts only while the application reads it',
     async () => {
       const { local, active } = await setUp();
       const application = createServer({ pauseOnConnect: true });
@@ -377,7 +377,7 @@ describe('the proxy', () => {
     expect([(await send(active.port)).status, connections]).toEqual([200, 1]);
   });
 
-  test('rule 12: held requests have a limit of number and of time', async () => {
+  test('rule held-requests: held requests have a limit of number and of time', async () => {
     const { standby, seen } = await setUp(undefined, { hold: { count: 2, ms: 1000 } });
     standby.router.route = null;
     const sent = [1, 2, 3].map(() => send(standby.port));
@@ -387,7 +387,7 @@ describe('the proxy', () => {
     expect(seen).toEqual([]);
   });
 
-  test('rule 12: a stopping node fails its probe, forwards what it holds, and refuses the rest at its limit', async () => {
+  test('rule held-requests: a stopping node fails its probe, forwards what it holds, and refuses the rest at its limit', async () => {
     const { active, standby, remote } = await setUp();
     standby.router.route = null;
     const forwarded = send(standby.port);
@@ -425,7 +425,7 @@ describe('the proxy', () => {
     expect(active.proxy.counts).toMatchObject({ requests: 1, refused: 1, failed: 0 });
   });
 
-  test('rule 12: a request that is forwarded just as the active node stops goes to the successor', async () => {
+  test('rule held-requests: a request that is forwarded just as the active node stops goes to the successor', async () => {
     const { active, standby, local } = await setUp();
     await send(standby.port);
     active.router.route = null;
@@ -582,7 +582,7 @@ describe('the proxy', () => {
     },
   );
 
-  test('rule 12: releases held requests in a window that grows, also if none is answered', async () => {
+  test('rule held-requests: releases held requests in a window that grows, also if none is answered', async () => {
     const { active, local, seen } = await setUp(() => {});
     const { router } = active;
     router.route = null;
@@ -623,7 +623,7 @@ describe('the proxy', () => {
     expect(active.logged).toEqual([expect.stringContaining('ulimit -n')]);
   });
 
-  test('rule 9: an answer below 500 and a slow download are progress', async () => {
+  test('rule epoch-end: an answer below 500 and a slow download are progress', async () => {
     const { active, local } = await setUp(({ url }, response) => {
       if (url === '/large') response.end(Buffer.alloc(50_000_000));
       else response.writeHead(Number(url!.slice(1))).end();

@@ -1,4 +1,4 @@
-// Rule 20: the real writer and the real copy on a real node, against a model of the file.
+// Rule `ready-copy`: the real writer and the real copy on a real node, against a model of the file.
 
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

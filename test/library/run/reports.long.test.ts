@@ -277,7 +277,7 @@ describe('a replacement', () => {
   });
 });
 
-test("rule 15: a standby sets the user's file aside, and knows a second copy of the first data", async () => {
+test("rule set-aside: a standby sets the user's file aside, and knows a second copy of the first data", async () => {
   await using world = await started(3, world => {
     for (const { disk } of world.machines.slice(0, 2)) disk.putUsersFile([5], world);
   });

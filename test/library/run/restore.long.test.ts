@@ -14,7 +14,7 @@ import { backupDirectory } from '../../../src/library/stores/system-backup-direc
 
 const NEVER = new AbortController().signal;
 
-test('rule 29: a backup without a log is refused too, and the same data directory then restores it', async () => {
+test('rule data-kind: a backup without a log is refused too, and the same data directory then restores it', async () => {
   using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-restore-'));
   const location = join(folder.path, 'backups');
   fs.mkdirSync(location);

@@ -7,7 +7,7 @@ import { applicationOf, counterOf, healthOf, launcherOf, serving, started } from
 import { type Machine, START_MS, type VirtualLaunchers } from './virtual-launchers.ts';
 
 describe('an epoch', () => {
-  test('rules 3 and 4: a start that is not ready in time leaves no trace, and another node tries', async () => {
+  test('rules ready-check and first-batch: a start that is not ready in time leaves no trace, and another node tries', async () => {
     await using world = await serving();
     await world.deploy(world.standbys[0]!, 'slow');
     await world.until(() => world.starts.at(-1)!.release === 'slow');
@@ -24,7 +24,7 @@ describe('an epoch', () => {
     [null, true],
     [502, false],
   ])(
-    'rule 9: if the probe gets %s, answers to clients keep it running: %s',
+    'rule epoch-end: if the probe gets %s, answers to clients keep it running: %s',
     async (status, isKept) => {
       await using world = await serving();
       const application = Object.assign(applicationOf(world.active!), { isHung: true, status });
@@ -37,7 +37,7 @@ describe('an epoch', () => {
     },
   );
 
-  test('rule 9: it ends after 30 s of failed probes, in which the application was not suspended', async () => {
+  test('rule epoch-end: it ends after 30 s of failed probes, in which the application was not suspended', async () => {
     await using world = await serving();
     const application = applicationOf(world.active!);
     application.isHung = true;
@@ -57,7 +57,7 @@ describe('an epoch', () => {
       { isHung: true, isReadingUpload: true },
       { isReadingUpload: false },
     ],
-  ])('rule 9: %s shows that the application is alive', async (_, alive, dead) => {
+  ])('rule epoch-end: %s shows that the application is alive', async (_, alive, dead) => {
     await using world = await serving(1);
     const application = Object.assign(applicationOf(world.active!), alive, { probes: 0 });
     await world.clock.advance(90_000);
@@ -72,7 +72,7 @@ describe('an epoch', () => {
     [1000, 2],
     [4000, 1],
   ])(
-    'rule 9: with an election timeout of %i ms, a pause of 7 s leads to %i starts',
+    'rule epoch-end: with an election timeout of %i ms, a pause of 7 s leads to %i starts',
     async (electionMs, starts) => {
       await using world = await started(3, all => (all.electionMs = electionMs));
       await world.serving();
@@ -109,7 +109,7 @@ describe('the succession', () => {
   });
 
   test.each([0, 1, 2])(
-    'rule 13: a rolling deploy from node %i on starts the application at most twice',
+    'rule new-release: a rolling deploy from node %i on starts the application at most twice',
     async from => {
       await using world = await serving();
       for (const i of [0, 1, 2]) {
@@ -125,7 +125,7 @@ describe('the succession', () => {
     },
   );
 
-  test('rule 13: a failed release stays unready and stops trying, until its node restarts', async () => {
+  test('rule new-release: a failed release stays unready and stops trying, until its node restarts', async () => {
     await using world = await serving();
     const machine = world.standbys[0]!;
     for (const count of [1, 2]) {
@@ -140,7 +140,7 @@ describe('the succession', () => {
     await world.until(() => launcherOf(machine).isReady, 3000);
   });
 
-  test('rule 13: the previous release neither takes over when it restarts, nor succeeds while the last one can', async () => {
+  test('rule new-release: the previous release neither takes over when it restarts, nor succeeds while the last one can', async () => {
     await using world = await serving();
     const [updated, other] = world.standbys as [Machine, Machine];
     await world.deploy(updated, 'v2');
@@ -165,7 +165,7 @@ describe('the succession', () => {
   });
 
   test.each(['a crash', 'a partition'])(
-    'rule 13: the last release takes over again after %s, unless it was rolled back',
+    'rule new-release: the last release takes over again after %s, unless it was rolled back',
     async fault => {
       await using world = await serving();
       const updated = world.standbys[0]!;
@@ -204,7 +204,7 @@ describe('the succession', () => {
   });
 });
 
-describe('rule 20', () => {
+describe('rule ready-copy', () => {
   test('a new release takes over only when its copy is ready', async () => {
     await using world = await serving();
     const [first, next] = [world.active!, world.standbys[0]!];
@@ -228,7 +228,7 @@ describe('rule 20', () => {
   });
 });
 
-describe('rule 19', () => {
+describe('rule reachability', () => {
   const reporting = (world: VirtualLaunchers) =>
     world.machines.filter(one =>
       launcherOf(one).problems.some(({ name }) => name === 'PORT_BLOCKED'),
@@ -326,7 +326,7 @@ test('every node reports a member that alone lacks the backup location', async (
 describe("the user's file", () => {
   const waitOf = (machine: Machine) => launcherOf(machine).status.waitsFor;
 
-  test('rule 14: what a stopped member has said earlier does not count', async () => {
+  test('rule first-data: what a stopped member has said earlier does not count', async () => {
     await using world = await started(3, all => {
       for (const machine of all.machines) machine.release = 'broken';
     });
@@ -344,7 +344,7 @@ describe("the user's file", () => {
     expect(await counterOf(world)).toBe(41);
   });
 
-  test('rule 14: different files make it wait until one is left', async () => {
+  test('rule first-data: different files make it wait until one is left', async () => {
     await using world = await started(3, all => {
       for (const i of [0, 1]) all.machines[i]!.disk.putUsersFile([40 + i], all);
     });
@@ -357,7 +357,7 @@ describe("the user's file", () => {
     expect(await counterOf(world)).toBe(41);
   });
 
-  test('rule 14: a folder of an earlier cluster makes it wait, with or without a copy', async () => {
+  test('rule first-data: a folder of an earlier cluster makes it wait, with or without a copy', async () => {
     await using world = await started(3, ({ machines }) => {
       machines[1]!.disk.record = { cluster: 77, leftAt: null };
     });

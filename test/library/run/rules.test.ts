@@ -38,7 +38,7 @@ describe('the pages', () => {
     };
   }
 
-  test('rule 1: a claim refuses the batches and the claims of earlier epochs', async () => {
+  test('rule epoch-token: a claim refuses the batches and the claims of earlier epochs', async () => {
     const { world, claim, stored } = await opened();
     const earlier = await claim(1, 10);
     await world.run(earlier.write(batch([1, 5, 1])));
@@ -64,7 +64,7 @@ describe('the pages', () => {
     expect([stored(2), world.rowsAt(world.machines[1]!)]).toEqual([[1, 42], 2]);
   });
 
-  test('rule 9: a batch is retried through a change of leader', async () => {
+  test('rule epoch-end: a batch is retried through a change of leader', async () => {
     const { world, claim, stored } = await opened();
     const leader = await world.run(world.cluster.leader());
     const id = leader.id === 1 ? 2 : 1;
@@ -91,7 +91,7 @@ describe('the pages', () => {
   });
 });
 
-test('rule 29: in a new cluster, the launcher with the other flag than the first data is refused, and never ready', async () => {
+test('rule data-kind: in a new cluster, the launcher with the other flag than the first data is refused, and never ready', async () => {
   await using world = new VirtualLaunchers(1);
   const [first, , last] = world.machines as [Machine, Machine, Machine];
   first.disk.putUsersFile([1], world);
@@ -118,7 +118,7 @@ describe('an epoch', () => {
     expect(world.storedAt(world.standbys[0]!)[0]).toBe(2);
   });
 
-  test('rule 3: only 2xx ends a start, and an application that answers is asked ever less often', async () => {
+  test('rule ready-check: only 2xx ends a start, and an application that answers is asked ever less often', async () => {
     await using world = await started(1);
     await world.until(() => world.starts.length > 0, 10_000);
     const application = Object.assign(applicationOf(world.machines[0]!), { status: 404 });
@@ -149,7 +149,7 @@ describe('an epoch', () => {
     expect(verdict).toBe(isPlanted ? 'illegal' : 'legal');
   });
 
-  test('rule 9: the gate of a lost election never opens again', async () => {
+  test('rule epoch-end: the gate of a lost election never opens again', async () => {
     await using world = await serving();
     const first = world.active!;
     const { gate } = launcherOf(first).route!;
@@ -162,7 +162,7 @@ describe('an epoch', () => {
     await expect(gate!.pass()).rejects.toThrow(Deposed);
   });
 
-  test('rule 9: a sole member keeps its epoch through a pause, also with a failed probe', async () => {
+  test('rule epoch-end: a sole member keeps its epoch through a pause, also with a failed probe', async () => {
     await using world = await serving(1);
     const application = Object.assign(applicationOf(world.active!), { isHung: true, probes: 0 });
     await world.until(() => application.probes > 0);
@@ -173,7 +173,7 @@ describe('an epoch', () => {
     expect([await counterOf(world), world.starts.length]).toEqual([1, 1]);
   });
 
-  test('rule 18: an application that must restart ends in order, and has not failed', async () => {
+  test('rule lost-locks: an application that must restart ends in order, and has not failed', async () => {
     await using world = await serving(1);
     Object.assign(applicationOf(world.active!), { mustRestart: true, lastWrites: 1 });
     await world.until(() => world.starts.length === 2, 3000);
@@ -183,14 +183,14 @@ describe('an epoch', () => {
     ]);
   });
 
-  test('rule 9: a file that can no longer be followed ends the epoch', async () => {
+  test('rule epoch-end: a file that can no longer be followed ends the epoch', async () => {
     await using world = await serving(1);
     applicationOf(world.active!).isOverwritten = true;
     expect(await world.run(world.call(world.active!, 'add'))).toBeUndefined();
     expect([await counterOf(world), world.starts.length]).toEqual([1, 2]);
   });
 
-  test('rules 4 and 16: a failed start changes nothing, and a sole member then leaves the whole file', async () => {
+  test('rules first-batch and single-node: a failed start changes nothing, and a sole member then leaves the whole file', async () => {
     await using world = await serving(1);
     const machine = world.active!;
     await world.deploy(machine, 'broken');
@@ -200,14 +200,14 @@ describe('an epoch', () => {
     expect(machine.disk.record.leftAt?.batch).toBe(machine.disk.reached);
   });
 
-  test('rule 9: an application that hangs is killed', async () => {
+  test('rule epoch-end: an application that hangs is killed', async () => {
     await using world = await serving(1);
     const application = Object.assign(applicationOf(world.active!), { isHung: true });
     await world.clock.advance(41_000);
     expect(application.isRunning).toBe(false);
   });
 
-  test('rule 10: the leadership follows the application, which an election does not restart', async () => {
+  test('rule local-leader: the leadership follows the application, which an election does not restart', async () => {
     await using world = await serving();
     const node = world.cluster.node(world.active!.id);
     await world.until(() => node.isLeader, 3000);
@@ -216,7 +216,7 @@ describe('an epoch', () => {
     expect(world.starts).toHaveLength(1);
   });
 
-  test('rule 11: a stop waits for requests but not for streams, and replicates the last writes', async () => {
+  test('rule orderly-stop: a stop waits for requests but not for streams, and replicates the last writes', async () => {
     await using world = await serving();
     const first = world.active!;
     const application = Object.assign(applicationOf(first), { lastWrites: 2 });
@@ -248,7 +248,7 @@ describe('the succession', () => {
     }, 2500);
   });
 
-  test('rule 13: the verdict counts only the nodes whose release may run', async () => {
+  test('rule new-release: the verdict counts only the nodes whose release may run', async () => {
     await using world = await serving();
     const [first, second] = world.standbys as [Machine, Machine];
     const verdict = async () => {
@@ -272,7 +272,7 @@ describe('the succession', () => {
 });
 
 describe("the user's file", () => {
-  test('rule 14: a new cluster hears every member, and replicates the file before any start', async () => {
+  test('rule first-data: a new cluster hears every member, and replicates the file before any start', async () => {
     await using world = await started(3, all => {
       all.machines[2]!.disk.putUsersFile([41, 1, 2, 3, 4, 5], all);
       for (const machine of all.machines) machine.release = 'broken';
@@ -283,7 +283,7 @@ describe("the user's file", () => {
     expect([...world.machines[2]!.disk.moved.keys()]).toContain('original-0');
   });
 
-  test('rule 32: a new cluster waits for the same path on all machines, and an existing one reports another', async () => {
+  test('rule same-path: a new cluster waits for the same path on all machines, and an existing one reports another', async () => {
     await using world = await started(3, ({ machines }) => {
       for (const machine of machines)
         machine.place = { machine: `${machine.id}`, path: machine.id === 3 ? '/srv' : '/data' };
@@ -307,7 +307,7 @@ describe("the user's file", () => {
     ]);
   });
 
-  test('rule 32: the roster gets the places only with cluster format 14', async () => {
+  test('rule same-path: the roster gets the places only with cluster format 14', async () => {
     const format = vi.spyOn(KontikiNode.prototype, 'clusterFormat', 'get').mockReturnValue(13);
     onTestFinished(() => format.mockRestore());
     const place = { machine: 'a', path: '/data' };
@@ -321,7 +321,7 @@ describe("the user's file", () => {
     expect(state.roster.launchers[1]).toHaveProperty('place', place);
   });
 
-  test('rule 15: a file that is ahead of its node is set aside, and reported', async () => {
+  test('rule set-aside: a file that is ahead of its node is set aside, and reported', async () => {
     await using world = await serving(1);
     const machine = world.active!;
     await world.kill(machine);
@@ -331,7 +331,7 @@ describe("the user's file", () => {
     expect(launcherOf(machine).problems.map(({ name }) => name)).toEqual(['FILE_SET_ASIDE']);
   });
 
-  test('rule 17: a launcher that stops without a quorum removes the folder at its path', async () => {
+  test('rule placeholder: a launcher that stops without a quorum removes the folder at its path', async () => {
     await using world = await serving();
     const machine = world.standbys[0]!;
     for (const one of world.machines) await world.kill(one);

@@ -43,7 +43,7 @@ test('a local read that fails counts as an outage', () => {
   expect(state.outages).toBe(1);
 });
 
-test('rule 29: it opens only with the flag of its data, and only after a read through a majority', async () => {
+test('rule data-kind: it opens only with the flag of its data, and only after a read through a majority', async () => {
   const { node, state, claim } = await oneNode();
   expect(kindOf(state.pointer)).toBe('none');
   await (await claim()).write(batchOf({ pages: [page(1, 1)], size: sizeOf(1) }));

@@ -17,7 +17,7 @@ const [FIRST, LAST = FIRST] = seedRange({ ci: '1-4', proof: '1-150' }).split('-'
 const SEEDS = Array.from({ length: LAST! - FIRST! + 1 }, (_, i) => FIRST! + i);
 const FAULTS = 8;
 
-/** Rule 29. Afterwards the machine runs with its own flag again. */
+/** Rule `data-kind`. Afterwards the machine runs with its own flag again. */
 async function startWithOtherFlag(world: VirtualLaunchers, machine: Machine): Promise<void> {
   const { disk } = machine;
   const { dice, violations } = world;

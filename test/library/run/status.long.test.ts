@@ -211,7 +211,7 @@ describe('the status', { timeout: 60_000 }, () => {
   });
 });
 
-describe('rule 21: a move of the application', { timeout: 60_000 }, () => {
+describe('rule chosen-node: a move of the application', { timeout: 60_000 }, () => {
   test('starts it once, on the chosen node, and every node logs why', async () => {
     await using world = await serving();
     for (const asked of [0, 1, 2]) {

@@ -66,7 +66,7 @@ test.each<[string, (world: World) => unknown]>([
     'n2 is still checking its copy of the data, waits after a failure, or stops',
     one => one.queue.splice(1, 1),
   ],
-])('rule 21: it is refused, and records nothing, if %s', async (text, change) => {
+])('rule chosen-node: it is refused, and records nothing, if %s', async (text, change) => {
   const world = setUp();
   change(world);
   const { roster } = world.state;
@@ -74,7 +74,7 @@ test.each<[string, (world: World) => unknown]>([
   expect([world.outcome, world.state.roster === roster]).toEqual([`not moved: ${text}`, true]);
 });
 
-test('rule 21: the active node needs no move', async () => {
+test('rule chosen-node: the active node needs no move', async () => {
   const world = setUp();
   world.target.role = 'active';
   expect(await world.begin()).toBe(false);
@@ -89,7 +89,7 @@ test.each<[unknown, Partial<Roster>]>([
   ['not moved: n2 has restarted or was lost, or another node has taken over', {}],
   ['not moved: n2 has restarted or was lost, or another node has taken over', { failure: null }],
 ])(
-  'rule 21: it waits while the node is chosen and a candidate, and then says: %s',
+  'rule chosen-node: it waits while the node is chosen and a candidate, and then says: %s',
   async (outcome, end) => {
     const world = setUp();
     void world.begin();
@@ -105,7 +105,7 @@ test.each<[string, number, (world: World) => unknown]>([
   ['not moved: n2 has not taken over', 950, one => one.queue.splice(1, 1)],
   ['not moved: n2 has not taken over', 950, one => (one.node.leader = 0)],
   ['unknown: stops', 0, one => one.stop.abort(new Error('stops'))],
-])('rule 21: it takes the choice back with: %s', async (outcome, waitsMs, change) => {
+])('rule chosen-node: it takes the choice back with: %s', async (outcome, waitsMs, change) => {
   const world = setUp();
   void world.begin();
   await world.clock.advance(100);
@@ -116,7 +116,7 @@ test.each<[string, number, (world: World) => unknown]>([
   expect([world.outcome, world.state.roster.launchers[2]]).toEqual([outcome, RECORD]);
 });
 
-test('rule 21: a choice that is not confirmed within a lease is given up, and its outcome stays open', async () => {
+test('rule chosen-node: a choice that is not confirmed within a lease is given up, and its outcome stays open', async () => {
   const world = setUp();
   let signal: AbortSignal | undefined;
   world.state.change = (_, given) => new Promise(() => void (signal = given));

@@ -1,4 +1,4 @@
-// Rule 40: the ports of --tcp at an active node and a standby, with the real gate. ports.long.test.ts has real launchers.
+// Rule `tcp-gate`: the ports of --tcp at an active node and a standby, with the real gate. ports.long.test.ts has real launchers.
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -213,7 +213,7 @@ describe('the port for HTTP', () => {
     expect((await Promise.all(answers)).map(({ status }) => status)).toEqual([404, 200]);
   });
 
-  test('rule 43: judges a forwarded request by its original sender', async () => {
+  test('rule trusted-proxies: judges a forwarded request by its original sender', async () => {
     const proxies = new AddressRanges(['192.0.2.5']);
     const { active, seen } = await setUp(undefined, { proxies, peerSockets: null });
     const headers = { 'Kontiki-Forwarded': 'key', 'Keep-Alive': 'sender="10.0.0.9 1"' };

@@ -138,7 +138,7 @@ describe('the reader of the WAL', () => {
     expect(await follows(seed)).toBe(true);
   });
 
-  test('rule 6: it misses frames without its read transaction', async () => {
+  test('rule held-read: it misses frames without its read transaction', async () => {
     const { prototype } = sqlite().DatabaseSync;
     const { exec } = prototype;
     vi.spyOn(prototype as { exec(sql: string): void }, 'exec').mockImplementation(function (
@@ -153,7 +153,7 @@ describe('the reader of the WAL', () => {
     expect(isRight).toBe(false);
   });
 
-  test("rule 6: the application's own checkpoint ends, and a large transaction waits in a file", async () => {
+  test("rule held-read: the application's own checkpoint ends, and a large transaction waits in a file", async () => {
     const path = newFile();
     const copy = new Copy(path);
     void limitWal(copy.reader, { whileSuspended: work => work() });
@@ -171,7 +171,7 @@ describe('the reader of the WAL', () => {
     expect(await copy.equals(path)).toBe(true);
   });
 
-  test('rule 7: frames that a killed writer has not entered in the index do not count', async () => {
+  test('rule read-only-wal: frames that a killed writer has not entered in the index do not count', async () => {
     const path = newFile();
     const copy = new Copy(path);
     await copy.update();
@@ -189,7 +189,7 @@ describe('the reader of the WAL', () => {
     expect([fs.statSync(`${path}-wal`).size > 0, copy.reader.hasChanges]).toEqual([true, false]);
   });
 
-  test("rule 7: a look at the application's other files keeps the locks", async () => {
+  test("rule read-only-wal: a look at the application's other files keeps the locks", async () => {
     const path = newFile();
     const copy = new Copy(path);
     await copy.update();
@@ -199,7 +199,7 @@ describe('the reader of the WAL', () => {
   });
 
   test.runIf(hasProgram('python3'))(
-    'rule 18: neither connections that come and go nor a forked worker count as a loss of locks',
+    'rule lost-locks: neither connections that come and go nor a forked worker count as a loss of locks',
     async () => {
       const path = fs.realpathSync(newFile());
       new Copy(path);
@@ -242,7 +242,7 @@ while True: connect().close()`;
     return group;
   }
 
-  test('rules 7 and 8: the WAL of a writer without pauses begins again, and the writer is not locked out', async () => {
+  test('rules read-only-wal and wal-limit: the WAL of a writer without pauses begins again, and the writer is not locked out', async () => {
     const path = newFile();
     const copy = new Copy(path);
     const group = steadyWriter(path);
@@ -263,7 +263,7 @@ while True: connect().close()`;
     expect(await copy.equals(path)).toBe(true);
   });
 
-  test('rule 8: an application that writes faster than the launcher reads is suspended', async () => {
+  test('rule wal-limit: an application that writes faster than the launcher reads is suspended', async () => {
     let endMove = () => {};
     const move = () => new Promise<void>(done => (endMove = done));
     const whileSuspended = vi.fn(async (work: () => Promise<void>) => {
@@ -275,7 +275,7 @@ while True: connect().close()`;
     expect(whileSuspended).toHaveBeenCalledOnce();
   });
 
-  test('rule 8: the application is suspended while too much waits for a batch', async () => {
+  test('rule wal-limit: the application is suspended while too much waits for a batch', async () => {
     const path = newFile();
     const copy = new Copy(path);
     const batch = copy.reader.take();
@@ -309,7 +309,7 @@ while True: connect().close()`;
       "const shm = fs.readFileSync(path + '-shm.old'); fs.writeSync(fs.openSync(path + '-shm', 'r+'), shm)",
       'gone back',
     ],
-  ])('rule 9: it fails for good once the file is %s', async (_, code, text) => {
+  ])('rule epoch-end: it fails for good once the file is %s', async (_, code, text) => {
     const path = newFile();
     const copy = new Copy(path);
     const prelude = "const fs = require('node:fs'), path = process.argv[1];";
@@ -324,7 +324,7 @@ while True: connect().close()`;
     await expect(copy.update()).rejects.toThrow(text);
   });
 
-  test('rule 9: it notices a valid database that overwrites the file just after the WAL has begun again', async () => {
+  test('rule epoch-end: it notices a valid database that overwrites the file just after the WAL has begun again', async () => {
     const [path, other] = [newFile(), newFile()];
     const { reader } = new Copy(path);
     await execute(path, "db.exec('INSERT INTO t VALUES (1, 1)')");
@@ -336,7 +336,7 @@ while True: connect().close()`;
   });
 
   test.each(['the check of its time', 'SQLite, after that check', 'SQLite alone'])(
-    'rule 9: an overwritten file gets the same advice if it is found by %s',
+    'rule epoch-end: an overwritten file gets the same advice if it is found by %s',
     async finder => {
       const path = newFile();
       const time = new Date('2001-01-01');

@@ -118,7 +118,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   ),
   {
     name: 'running-cluster-ignored',
-    trap: 'founding, rule 1: an instance that has heard of a cluster founds another',
+    trap: 'bootstrap: an instance that has heard of a cluster founds another',
     edits: [
       {
         file: 'src/library/instances/core/joiner.ts',
@@ -130,7 +130,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   },
   {
     name: 'too-few-found',
-    trap: 'founding, rule 2: the first instances to be listed found by themselves',
+    trap: 'bootstrap: the first instances to be listed found by themselves',
     edits: [
       {
         file: 'src/library/instances/core/bootstrap-plan.ts',
@@ -142,7 +142,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   },
   {
     name: 'promise-with-any-list',
-    trap: 'founding, rule 3: an instance that sees more than the founder promises',
+    trap: 'bootstrap: an instance that sees more than the founder promises',
     edits: [
       {
         file: 'src/library/instances/core/joiner.ts',
@@ -154,7 +154,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   },
   {
     name: 'voters-promise-alone',
-    trap: 'founding, rule 4: the founder does not wait for all promises',
+    trap: 'bootstrap: the founder does not wait for all promises',
     edits: [
       {
         file: 'src/library/instances/core/joiner.ts',
@@ -166,7 +166,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   },
   {
     name: 'promise-times-out',
-    trap: 'founding, rule 5: silence frees an instance',
+    trap: 'bootstrap: silence frees an instance',
     edits: [
       {
         file: 'src/library/instances/core/joiner.ts',

@@ -1,4 +1,4 @@
-// Holds up the application's calls while the lease does not let the instance acknowledge (docs/adr/0036, rule 3). Each
+// Holds up the application's calls while the lease does not let the instance acknowledge (docs/adr/0036, rule `freshness`). Each
 // call passes twice: before it is sent, so that it can fail as `not-applied`, and with its result, because the process
 // may have been paused in between.
 

@@ -1,4 +1,4 @@
-// Rule 4 of the lease (docs/adr/0036) on a client. Each answer of the leader carries the terms for locks, so the terms
+// Rule `replacement` of the lease (docs/adr/0036) on a client. Each answer of the leader carries the terms for locks, so the terms
 // are never older than the claim or renewal on which a grant relies.
 
 import type { Clock } from '../../../core/base/clock.ts';

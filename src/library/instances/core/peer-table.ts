@@ -218,7 +218,7 @@ export class PeerTable {
 
   /** Returns whether the address has just begun to count as refusing. */
   probeEnded({ address, problem, isReset = false, ...result }: ProbeResult): boolean {
-    // Rule 5 of the lease: with a store, a reset counts as a refusal.
+    // Rule `resets` of the lease: with a store, a reset counts as a refusal.
     const isRefused = result.isRefused === true || (isReset && this.#own.leaseMs !== undefined);
     const contact = this.#contact(address);
     const { probe, refusedFor } = contact;

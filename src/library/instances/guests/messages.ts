@@ -73,7 +73,7 @@ export interface Applied {
   readonly lockTerms?: LockTerms;
 }
 
-/** The conditions on which the lease lets a lock be granted (docs/adr/0036, rule 4). */
+/** The conditions on which the lease lets a lock be granted (docs/adr/0036, rule `replacement`). */
 export interface LockTerms {
   /** The time until the locks of earlier clusters have expired. */
   readonly waitMs: number;

@@ -141,7 +141,7 @@ export class LeaseCore {
     const votes = role.voters.includes(id);
     if (tenure.wantedTtlMs > tenure.grantTtlMs) return true;
     if (role.leader === id) return age >= renewMs || this.#isJournalUnrecorded(role);
-    // Rule 1: another voter renews if the leader does not. Non-voters come last, for voters that have no store yet.
+    // Rule `renewal`: another voter renews if the leader does not. Non-voters come last, for voters that have no store yet.
     return age >= stepInMs + (votes ? 0 : pollMs);
   }
 
@@ -199,7 +199,7 @@ export class LeaseCore {
     this.#effects.push({ kind: 'save', revision: revision + 1, record: next });
   }
 
-  /** Rule 4. A cluster that has never held the lease yields only to a holder that is running. */
+  /** Rule `replacement`. A cluster that has never held the lease yields only to a holder that is running. */
   #showsSuccessor(own: Member, record: LeaseRecord, isAnswered: boolean): boolean {
     if (record.cluster === own.cluster) return false;
     return (
@@ -242,7 +242,7 @@ export class LeaseCore {
     state.nextCallAt = LONG_AGO;
     if (tenure.isLost || role.kind === 'observer') return;
     tenure.renewedAt = sentAt.monotonic;
-    // Rule 3: a candidate may have begun to count at any time after the renewal was sent.
+    // Rule `freshness`: a candidate may have begun to count at any time after the renewal was sent.
     const { freshMs } = this.#settings;
     this.#learn(Math.max(tenure.freshUntil, sentAt.elapsed + freshMs), record.grantTtlMs);
     this.#learnLockWait(sentAt.monotonic + record.lockWaitMs);
@@ -271,7 +271,7 @@ export class LeaseCore {
     const isOfSave = record !== null;
     state.call = null;
     state.nextCallAt = time.monotonic + pollMs / 2;
-    // Rule 2: the holder may have been unable to renew as well, so the wait for a takeover starts again.
+    // Rule `takeover`: the holder may have been unable to renew as well, so the wait for a takeover starts again.
     if (seen !== null) state.seen = { ...seen, last: LONG_AGO };
     // After a pause, the first calls often fail on connections that have ended meanwhile.
     const wasPaused = time.elapsed - (failure?.last ?? sentAt.elapsed) > gapMs;

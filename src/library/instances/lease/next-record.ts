@@ -60,7 +60,7 @@ export function nextRecord(
         };
       });
     case 'member': {
-      // Rule 1: without a quorum the lease must expire, so that a successor can take it.
+      // Rule `renewal`: without a quorum the lease must expire, so that a successor can take it.
       if (!role.mayRenew) return null;
       const renew = (own: LeaseRecord) =>
         renewed(state, settings, withHolders(role, withTtls(state, role, own)), role.token);
@@ -84,7 +84,7 @@ export function overdueMs(record: LeaseRecord, { askMs }: LeaseSettings): number
   return isHeldBriefly(record) ? askMs : SLOW_RENEWAL * record.durationMs;
 }
 
-/** Rule 2: takes a lease that is free or has expired, and challenges one that is held. */
+/** Rule `takeover`: takes a lease that is free or has expired, and challenges one that is held. */
 function contend(
   state: LeaseState,
   settings: LeaseSettings,
@@ -161,7 +161,7 @@ function renewed(
 }
 
 /**
- * Rule 4: the record covers each lock before it is granted. A TTL that is no longer used leaves the record in two steps:
+ * Rule `replacement`: the record covers each lock before it is granted. A TTL that is no longer used leaves the record in two steps:
  * first instances stop granting it, and a window later the leader's lock table has all that they granted.
  */
 function withTtls({ tenure }: LeaseState, role: Member, record: LeaseRecord): LeaseRecord {

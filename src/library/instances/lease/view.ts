@@ -136,17 +136,17 @@ export class LeaseView {
 
   // -------------------------------------------------------------------------- a member
 
-  /** Rule 3. */
+  /** Rule `freshness`. */
   get mayAcknowledge(): boolean {
     return this.#state.role.kind === 'member' && isFresh(this.#state);
   }
 
-  /** Rule 4: the time until the locks of earlier clusters have expired. */
+  /** Rule `replacement`: the time until the locks of earlier clusters have expired. */
   get lockWaitMs(): number {
     return lockWaitMs(this.#state) ?? 0;
   }
 
-  /** Rule 4: whether a successor would wait for a lock with this TTL to expire. */
+  /** Rule `replacement`: whether a successor would wait for a lock with this TTL to expire. */
   coversLock(ttlMs: number): boolean {
     return ttlMs <= this.#state.tenure.grantTtlMs;
   }

@@ -1,4 +1,4 @@
-// `kontiki sql` on the application's file. The statement runs in a child process (rule 7), and its answer passes the gate.
+// `kontiki sql` on the application's file. The statement runs in a child process (rule `read-only-wal`), and its answer passes the gate.
 
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { SqlRows } from '../../../shared/console/api.ts';

@@ -1,4 +1,4 @@
-// Rule 20: makes a copy that may hold anything equal to its tree. That also takes back what a failed start has changed.
+// Rule `ready-copy`: makes a copy that may hold anything equal to its tree. That also takes back what a failed start has changed.
 
 import * as fs from 'node:fs';
 import { type FileEntry, locate, type Path } from '../../run-format/folder-entries.ts';

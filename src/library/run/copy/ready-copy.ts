@@ -1,4 +1,4 @@
-// Rule 20: a plain copy of the cluster's data, which a standby keeps up to date, so that a succession only renames it. It is
+// Rule `ready-copy`: a plain copy of the cluster's data, which a standby keeps up to date, so that a succession only renames it. It is
 // never synced. A launcher compares it whole before it relies on it.
 
 import * as fs from 'node:fs';

@@ -1,4 +1,4 @@
-// Rule 20: applies the rows of later batches to a copy. Afterwards each block is that of the last of these batches, or has a
+// Rule `ready-copy`: applies the rows of later batches to a copy. Afterwards each block is that of the last of these batches, or has a
 // row of a still later one. So the copy is exact if no batch has come meanwhile.
 
 import * as fs from 'node:fs';

@@ -1,4 +1,4 @@
-// Rule 29: a cluster replicates either a single file or a folder. Its pointer says which, and a launcher with the other flag is
+// Rule `data-kind`: a cluster replicates either a single file or a folder. Its pointer says which, and a launcher with the other flag is
 // refused. The node's data lies beside the path that the flag names, so a launcher first decides where that data is.
 
 export type DataKind = 'none' | 'file' | 'folder';

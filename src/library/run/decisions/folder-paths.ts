@@ -1,4 +1,4 @@
-// Rule 32: compares the members' paths of --dir. An application that stores that path would write outside its folder on a
+// Rule `same-path`: compares the members' paths of --dir. An application that stores that path would write outside its folder on a
 // node with another one.
 
 import type { NodeId } from '../../../core/engine/raft/types.ts';

@@ -9,7 +9,7 @@ const all: Found[] = (['none', 'empty', 'own', 'foreign'] as const).flatMap(kind
   ),
 );
 
-test("rule 15: only this cluster's own copy is ever deleted, and no file with data is covered", () => {
+test("rule set-aside: only this cluster's own copy is ever deleted, and no file with data is covered", () => {
   for (const found of all)
     for (const position of [NOW, NEW])
       for (const isAlone of [true, false]) {
@@ -19,7 +19,7 @@ test("rule 15: only this cluster's own copy is ever deleted, and no file with da
       }
 });
 
-test('rule 15: a file that is ahead of its node is never deleted, and never hidden by an empty database', () => {
+test('rule set-aside: a file that is ahead of its node is never deleted, and never hidden by an empty database', () => {
   const crashed: Found = { kind: 'own', cluster: 7, leftAt: null, reached: 6 };
   const left: Found = { kind: 'own', cluster: 7, leftAt: { cluster: 7, batch: 6 } };
   const actions = (position: typeof NOW, isAlone: boolean) =>
@@ -82,6 +82,6 @@ test.each<[string, Found, typeof NOW, boolean, FileAction]>([
     'setAside',
   ],
   ['a left file that was emptied', { kind: 'empty', cluster: 7, leftAt: NOW }, NOW, true, 'block'],
-])('rules 14 to 16: %s', (_, found, position, isAlone, action) => {
+])('a file that is found: %s', (_, found, position, isAlone, action) => {
   expect(fileAction({ found, position, isAlone })).toBe(action);
 });

@@ -1,4 +1,5 @@
-// Decides what happens to the file that a launcher finds at its path while it runs no application (rules 14 to 17).
+// Decides what happens to the file that a launcher finds at its path while it runs no application (rules `first-data`,
+// `set-aside`, `single-node` and `placeholder`).
 
 /** The place in the cluster's history to which a file belongs. */
 export interface Position {
@@ -51,7 +52,7 @@ export function fileAction({ found, position, isAlone }: FileFacts): FileAction 
   return mayAdopt({ found, position, isAlone }) ? 'adopt' : 'setAside';
 }
 
-/** Rule 16: the user has had the latest data of a cluster of one, and may have changed it. */
+/** Rule `single-node`: the user has had the latest data of a cluster of one, and may have changed it. */
 function mayAdopt({ found: { leftAt }, position, isAlone }: FileFacts): boolean {
   return isAlone && leftAt?.cluster === position.cluster && leftAt.batch >= position.batch;
 }

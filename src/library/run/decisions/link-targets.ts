@@ -1,4 +1,4 @@
-// Rule 31: the places outside --dir to which a link may lead. All paths are absolute, normalized and without links.
+// Rule `outside-links`: the places outside --dir to which a link may lead. All paths are absolute, normalized and without links.
 
 export interface Mount {
   readonly path: string;

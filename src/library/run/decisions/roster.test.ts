@@ -67,10 +67,13 @@ test.each<[string, RosterChange[], number, string | null, string | undefined]>([
     'v2',
   ],
   ['the start of another release', [...V1, served(SERVING, 'v2')], 2, 'v1', undefined],
-])('rule 13: the proven and the deployed release after %s', (_, changes, id, proven, deployed) => {
-  const roster = after(...changes);
-  expect([roster.launchers[id]!.proven, roster.deployed]).toEqual([proven, deployed]);
-});
+])(
+  'rule new-release: the proven and the deployed release after %s',
+  (_, changes, id, proven, deployed) => {
+    const roster = after(...changes);
+    expect([roster.launchers[id]!.proven, roster.deployed]).toEqual([proven, deployed]);
+  },
+);
 
 test('a start that serves ends every choice, and the failures of its release only', () => {
   const fails = (id: number) => failed(id, failure('any', 1), true);

@@ -42,7 +42,7 @@ function factsOf(self: number, history: RosterChange[], members = ALL): Successi
   return { self, roster, members, hasData: true, queue: [], vacantMs: 60_000 };
 }
 
-describe('rule 13', () => {
+describe('rule new-release', () => {
   test.each<[string, RosterChange[], number[], number[]]>([
     ['a migration', V2_ON_1, ALL, [1]],
     ['a restart of the previous release', [...V2_ON_1, starts(2, 'v1')], ALL, [1]],
@@ -64,7 +64,7 @@ describe('rule 13', () => {
   });
 });
 
-describe('rule 19', () => {
+describe('rule reachability', () => {
   const misses = (id: number, ...others: number[]) => reporting(id, { host: '', port: 0 }, others);
 
   test.each<[string, RosterChange[], number[], boolean]>([
@@ -80,7 +80,7 @@ describe('rule 19', () => {
   });
 });
 
-describe('rule 14', () => {
+describe('rule first-data', () => {
   const file = (id: number, hash: string) => offered(id, { kind: 'file', hash });
   const none = (id: number) => offered(id, { kind: 'none' });
   const at = (id: number, path: string) => placed(id, { machine: `${id}`, path });
@@ -123,7 +123,7 @@ test.each<[string, RosterChange[], boolean]>([
   ]);
 });
 
-test('rule 13: another release leaves a vacant election to the last one for a moment', () => {
+test('rule new-release: another release leaves a vacant election to the last one for a moment', () => {
   const history = [...V1, starts(2, 'v2'), failed(2, FAILURE, true)];
   const campaignsAfter = (id: number, vacantMs: number) =>
     campaigns({ ...factsOf(id, history), vacantMs });
@@ -141,12 +141,12 @@ test.each<[string, RosterChange[], number[], number[]]>([
   ['a failed deploy', [...V1, starts(1, 'v2'), failed(1, FAILURE, true)], [2, 3], [2, 3]],
   ['a migration', V2_ON_1, ALL, [1]],
   ['a crash after the migration', [...V2_ON_1, failed(1, FAILURE, true)], [2, 3], [1]],
-])('rule 13: who is ready, and who could run, after %s', (_, history, ready, able) => {
+])('rule new-release: who is ready, and who could run, after %s', (_, history, ready, able) => {
   expect(ALL.filter(id => isProven(factsOf(id, history)))).toEqual(ready);
   expect(ableMembers(factsOf(1, history))).toEqual(able);
 });
 
-test('rule 29: once there is data, a member with the other flag is unfit', () => {
+test('rule data-kind: once there is data, a member with the other flag is unfit', () => {
   const withDir = registered(2, { release: 'v1', hasBackups: false, ignored: [] }, ALL);
   const facts = factsOf(1, [...V1, withDir], [...ALL, 4]);
   expect(
@@ -155,7 +155,7 @@ test('rule 29: once there is data, a member with the other flag is unfit', () =>
   expect(ableMembers(facts)).toEqual([1, 3, 4]);
 });
 
-test('rule 39: a node without a copy tries only if it is first, or has a replacement', () => {
+test('rule unfit-standby: a node without a copy tries only if it is first, or has a replacement', () => {
   const leaves = (queue: number[], ...changes: RosterChange[]) =>
     leavesToOthers({ ...factsOf(1, [...V1, ...changes]), queue });
   expect([leaves([]), leaves([1, 2]), leaves([2, 1]), leaves([2], replacing(1, true))]).toEqual([

@@ -64,7 +64,7 @@ test.skipIf(process.platform === 'win32').each([0o600, 0o640, 0o666])(
   },
 );
 
-test('rule 15: the next launcher learns the last batch of the file', async () => {
+test('rule set-aside: the next launcher learns the last batch of the file', async () => {
   using folder = temporaryFolder();
   const path = join(folder.path, 'data.db');
   const first = new LocalFile(path, () => {});
@@ -77,7 +77,7 @@ test('rule 15: the next launcher learns the last batch of the file', async () =>
   next.close();
 });
 
-test('rules 15 to 17: a written file is its own until the user changes it, and a folder then takes its place', async () => {
+test('a written file is its own until the user changes it, and a folder then takes its place', async () => {
   using folder = temporaryFolder();
   const file = new LocalFile(join(folder.path, 'data.db'), () => {});
   await file.write(zeros(1), 7);
@@ -93,7 +93,7 @@ test('rules 15 to 17: a written file is its own until the user changes it, and a
   file.close();
 });
 
-test('rule 20: a start renames the copy, and a disk without room is reported before it', async () => {
+test('rule ready-copy: a start renames the copy, and a disk without room is reported before it', async () => {
   using folder = temporaryFolder();
   const file = new LocalFile(join(folder.path, 'data.db'), () => {});
   const copy = join(file.folder, 'ready.db');

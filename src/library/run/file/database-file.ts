@@ -194,7 +194,7 @@ export class LocalFile extends LocalData implements ApplicationData {
   checkReplacement(source: string): void {
     const other = statOf(source);
     const own = ALL_ENDS.map(end => statOf(this.path + end));
-    // Rule 7 forbids even a look at the application's own file.
+    // Rule `read-only-wal` forbids even a look at the application's own file.
     if (own.some(one => one !== undefined && one.ino === other?.ino && one.dev === other.dev))
       throw new Error(`${source} is the application's own file`);
     checkReplacement(source);

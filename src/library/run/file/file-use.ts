@@ -1,5 +1,5 @@
-// Rule 5: finds out whether the server that answers uses the file. That an earlier step of the command has opened it, such
-// as a migration, proves nothing. Call this before the launcher attaches to the file (rule 7).
+// Rule `file-in-use`: finds out whether the server that answers uses the file. That an earlier step of the command has opened it, such
+// as a migration, proves nothing. Call this before the launcher attaches to the file (rule `read-only-wal`).
 
 import * as fs from 'node:fs';
 import { sqlite } from '../../sqlite/native.ts';

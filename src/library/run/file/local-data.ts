@@ -47,7 +47,7 @@ export abstract class LocalData {
   /** Throws unless `source` can replace the data. It is cheap, so a caller can ask before it stops the application. */
   abstract checkReplacement(source: string): void;
 
-  /** Rule 31: rejects if a link leads out of the folder at `source`. A single file has none. */
+  /** Rule `outside-links`: rejects if a link leads out of the folder at `source`. A single file has none. */
   async checkLinks(_source: string): Promise<void> {}
 
   /** Rejects once the launcher's folder has been deleted or replaced. */
@@ -123,7 +123,7 @@ export abstract class LocalData {
   }
 
   /**
-   * Rule 35: if `work` fails on the copy, it is repeated on a new one. If the disk lacks room, this resolves to that error,
+   * Rule `rebuilt-copy`: if `work` fails on the copy, it is repeated on a new one. If the disk lacks room, this resolves to that error,
    * and the node gets the room of a copy that can't be completed.
    */
   protected async tryToCopy(work: () => Promise<void>): Promise<NoRoom | null> {

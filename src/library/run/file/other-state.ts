@@ -66,7 +66,7 @@ export function databasesOf(
   own: readonly string[],
   matters: (path: string) => boolean = () => true,
 ): string[] {
-  // Rule 7: opening one of these under any name would drop the launcher's locks.
+  // Rule `read-only-wal`: opening one of these under any name would drop the launcher's locks.
   const inodes = own.flatMap(path => ALL_ENDS.map(end => statOf(path + end)?.ino));
   return openedBy(pids).filter(path => {
     try {

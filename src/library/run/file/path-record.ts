@@ -53,7 +53,7 @@ export class PathRecord {
   readonly #timer: NodeJS.Timeout;
   #recorded: Recorded;
 
-  /** Rule 15: throws PathInUse if another launcher uses the path. */
+  /** Rule `set-aside`: throws PathInUse if another launcher uses the path. */
   constructor(file: string, folder: string) {
     this.path = join(folder, RECORD);
     let lock: NativeDatabase | undefined;

@@ -1,4 +1,4 @@
-// Rule 26: the large files whose writers can only append, so that only their ends need reading. That ends with the next open of
+// Rule `whole-comparison`: the large files whose writers can only append, so that only their ends need reading. That ends with the next open of
 // the file. An event names no process, so the launcher keeps its own descriptor, and makes no such event itself.
 
 import * as fs from 'node:fs';

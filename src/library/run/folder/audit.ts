@@ -1,4 +1,4 @@
-// Rule 30: looks for a change of which the system has given no event. The next batch replicates what it finds, and the verdict
+// Rule `audit`: looks for a change of which the system has given no event. The next batch replicates what it finds, and the verdict
 // names it, because answers have passed without it.
 
 import type { BigIntStats } from 'node:fs';

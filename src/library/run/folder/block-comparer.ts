@@ -1,4 +1,4 @@
-// Rule 26: compares a range of a file with its stored blocks, and puts those that differ into the next batch. A block of zeros
+// Rule `whole-comparison`: compares a range of a file with its stored blocks, and puts those that differ into the next batch. A block of zeros
 // gets no row, and a hole is not read.
 
 import { createCipheriv, randomBytes } from 'node:crypto';

@@ -1,4 +1,5 @@
-// Rules 31 to 33, and 46: looks for signs that the application keeps data outside its folder. They fail a cluster's first start. Later
+// Rules `outside-links`, `same-path`, `empty-folder` and `outside-files`.
+// Looks for signs that the application keeps data outside its folder. They fail a cluster's first start. Later
 // they are only problems in the verdict, so that they never block a successor.
 
 import { setTimeout as pause } from 'node:timers/promises';

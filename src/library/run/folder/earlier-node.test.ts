@@ -65,7 +65,7 @@ test.each<[Volume, string, string?]>([
   [{ 'app/db/other.db': FILE }, 'must not be replicated'],
   [{ 'data.db': FILE, 'app/data.db': FILE }, 'must not be replicated'],
   [{ app: FOLDER, 'app/data.db': FILE }, 'must not be replicated'],
-])('rule 29: --dir beside %j: %s', (volume, outcome, dataDir) => {
+])('rule data-kind: --dir beside %j: %s', (volume, outcome, dataDir) => {
   expect(outcomeOf(volume, 'app', dataDir)).toMatch(new RegExp(outcome));
 });
 
@@ -88,23 +88,23 @@ test.each<[string, Volume, string, string?]>([
   ['data.db', { app: FILE, other: FILE }, 'would start empty'],
   ['data.db', { app: FOLDER }, 'start it with --dir'],
   ['app/data.db', { app: FOLDER }, 'start it with --dir', 'elsewhere'],
-])('rule 29: --file-only with %s beside %j: %s', (name, volume, outcome, dataDir) => {
+])('rule data-kind: --file-only with %s beside %j: %s', (name, volume, outcome, dataDir) => {
   expect(outcomeOf(volume, name, dataDir)).toMatch(new RegExp(outcome));
 });
 
-test("rule 29: --file-only leaves the folder of another application's file alone", () => {
+test("rule data-kind: --file-only leaves the folder of another application's file alone", () => {
   using disk = volumeWith({ 'other.db': FILE });
   fs.writeFileSync(join(disk.root, 'other.db'), 'bytes');
   expect(findEarlierFolder(pathsOf(disk.root, 'data.db'))).toBe(null);
 });
 
-test('rule 29: --file-only starts no empty node beside a folder whose node is elsewhere', () => {
+test('rule data-kind: --file-only starts no empty node beside a folder whose node is elsewhere', () => {
   using disk = volumeWith({ app: FOLDER });
   fs.rmdirSync(join(disk.root, 'app.kontiki/node'));
   expect(() => findEarlierFolder(pathsOf(disk.root, 'data.db'))).toThrow('start it with --dir');
 });
 
-test('rule 29: the earlier folder is locked until it is renamed, and a placeholder goes', () => {
+test('rule data-kind: the earlier folder is locked until it is renamed, and a placeholder goes', () => {
   using disk = volumeWith({ 'data.db': FILE });
   fs.mkdirSync(join(disk.root, 'data.db'));
   const paths = pathsOf(disk.root, 'app');
@@ -120,13 +120,16 @@ test.each<[string, Volume, string[]]>([
   ['app', { app: FILE, other: FOLDER, 'data.db': { cluster: 0 } }, []],
   ['data.db', { app: FOLDER, 'other.db': FILE, other: REFUSED }, ['app.kontiki']],
   ['app/data.db', { app: FOLDER }, ['app.kontiki']],
-])('rule 29: for %s beside %j, the folders of the other flag are %j', (name, volume, expected) => {
-  using disk = volumeWith(volume);
-  const found = otherFolders(pathsOf(disk.root, name, 'elsewhere'));
-  expect(found.map(({ path }) => relative(disk.root, path))).toEqual(expected);
-});
+])(
+  'rule data-kind: for %s beside %j, the folders of the other flag are %j',
+  (name, volume, expected) => {
+    using disk = volumeWith(volume);
+    const found = otherFolders(pathsOf(disk.root, name, 'elsewhere'));
+    expect(found.map(({ path }) => relative(disk.root, path))).toEqual(expected);
+  },
+);
 
-test('rule 29: an empty start is refused until the user creates the folder that the error names', () => {
+test('rule data-kind: an empty start is refused until the user creates the folder that the error names', () => {
   using disk = volumeWith({ 'data.db': FILE, app: REFUSED });
   const paths = pathsOf(disk.root, 'app');
   expect(findEarlierFolder(paths)).toBe(null);
@@ -136,7 +139,7 @@ test('rule 29: an empty start is refused until the user creates the folder that 
   expect(emptyStartRefusal(paths, 'none')).toBe(null);
 });
 
-test("rule 29: a launcher's folder that the user has created still allows an empty start once it is in use", () => {
+test("rule data-kind: a launcher's folder that the user has created still allows an empty start once it is in use", () => {
   using disk = volumeWith({ 'data.db': FILE });
   const paths = pathsOf(disk.root, 'app');
   fs.mkdirSync(`${paths.path}.kontiki`);

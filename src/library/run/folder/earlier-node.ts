@@ -1,4 +1,4 @@
-// Rule 29: finds the launcher's folder that this node has had with the other of --dir and --file-only, and renames it once the
+// Rule `data-kind`: finds the launcher's folder that this node has had with the other of --dir and --file-only, and renames it once the
 // cluster has accepted the present flag. Such a folder also keeps a new node from starting empty.
 
 import * as fs from 'node:fs';

@@ -1,4 +1,4 @@
-// Rules 24 and 26: reads a file into the next batch. An event does not say which bytes have changed, so the whole file is
+// Rules `open-files` and `whole-comparison`: reads a file into the next batch. An event does not say which bytes have changed, so the whole file is
 // compared, unless it is only appended to or is the WAL of a database that is in use.
 
 import { randomInt } from 'node:crypto';
@@ -119,7 +119,7 @@ export class FileReader {
     }
   }
 
-  /** Rule 30: the audit has found other bytes where the launcher had believed in none. A write during the audit proves nothing. */
+  /** Rule `audit`: the audit has found other bytes where the launcher had believed in none. A write during the audit proves nothing. */
   #reportMissed(path: Path, item: Item, file: number, seen: fs.BigIntStats): void {
     const { open, onUnreported } = this.#parts;
     if (fs.fstatSync(file, { bigint: true }).ctimeNs !== seen.ctimeNs) return;
@@ -175,7 +175,7 @@ export class FileReader {
     const content = { size: compared.size, block, holes, mtimeMs: mtimeIn(stat) };
     batch.set(item.id, fileEntry(known.paths, accessIn(stat), content));
     if (isProtected || hasEvents()) open.trust(item, stat, hasEvents());
-    // Rule 30: the audit compares a file without a stamp once more.
+    // Rule `audit`: the audit compares a file without a stamp once more.
     if (isFinal && from === 0 && wal === null && !this.isLockTable(item)) stamp(item, stat);
     return wal === null ? compared.firstChange : Infinity;
   }

@@ -1,4 +1,4 @@
-// Rule 24: tests what the folder's file system shows of a write through a memory map.
+// Rule `open-files`: tests what the folder's file system shows of a write through a memory map.
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

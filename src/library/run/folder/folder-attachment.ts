@@ -1,4 +1,4 @@
-// The launcher's hold on a folder during one epoch. It also looks for what would escape the replication (rules 24 and 30).
+// The launcher's hold on a folder during one epoch. It also looks for what would escape the replication (rules `open-files` and `audit`).
 
 import { join } from 'node:path';
 import type { Log } from '../../../core/base/log.ts';
@@ -45,7 +45,7 @@ export class FolderAttachment implements Attachment {
   #outsideAt = 0;
   readonly #warned = new Set<string>();
 
-  /** Rule 22: the folder is watched before the application can change it. */
+  /** Rule `own-watcher`: the folder is watched before the application can change it. */
   constructor(folder: LocalFolder, log: Log) {
     const { stored, tree } = folder.written!;
     const { path: root, isIgnored } = folder.layout;
@@ -112,7 +112,7 @@ export class FolderAttachment implements Attachment {
       this.#application,
     );
 
-  /** Rule 27: SQLite commits to several files atomically only with rollback journals. */
+  /** Rule `named-databases`: SQLite commits to several files atomically only with rollback journals. */
   get #keepsModes(): boolean {
     return this.#folder.layout.databases.length > 1;
   }
@@ -126,7 +126,7 @@ export class FolderAttachment implements Attachment {
     }
   }
 
-  /** Rule 27: those that are ordinary files so far, and that the application now has open in WAL mode. */
+  /** Rule `named-databases`: those that are ordinary files so far, and that the application now has open in WAL mode. */
   get #reopened(): string[] {
     const { path: root } = this.#folder;
     const free = this.#databases.filter(one => !this.#reader.databases.has(pathIn(root, one)));

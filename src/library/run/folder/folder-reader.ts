@@ -1,4 +1,4 @@
-// Rule 25: turns the changes of a folder into batches. Each batch is a *cut*: the whole folder as it was at one moment, which
+// Rule `consistent-cut`: turns the changes of a folder into batches. Each batch is a *cut*: the whole folder as it was at one moment, which
 // is what `kill -9` of the application would have left then.
 //
 // The reader reads the changed files, and marks the positions of the named databases. If the open files are then unchanged and
@@ -54,7 +54,7 @@ export interface FolderReaderParts {
   /** Is called after a round that was no cut, and may throw. */
   onChanged(round: number): void;
   onCost(path: Path, bytes: number): void;
-  /** Rule 30: the path has changed without an event. */
+  /** Rule `audit`: the path has changed without an event. */
   onUnreported(path: Path): void;
 }
 
@@ -126,7 +126,7 @@ export class FolderReader implements Changes {
     return false;
   }
 
-  /** Rule 24: whether the check for each answer has become slow. */
+  /** Rule `open-files`: whether the check for each answer has become slow. */
   get isSlow(): boolean {
     return this.#open.isSlow;
   }
@@ -160,7 +160,7 @@ export class FolderReader implements Changes {
     this.#chores.add(chore);
   }
 
-  /** Rule 30. */
+  /** Rule `audit`. */
   audit(items: readonly Item[]): void {
     const auditAll = (): void => {
       for (const item of items) audit(item, this.#audited);

@@ -1,4 +1,4 @@
-// Rule 28: reads the patterns of --ignore, and matches paths against them.
+// Rule `folder-limits`: reads the patterns of --ignore, and matches paths against them.
 
 import { existsSync } from 'node:fs';
 import { extname, isAbsolute, normalize } from 'node:path';

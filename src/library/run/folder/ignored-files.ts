@@ -1,4 +1,4 @@
-// Rule 34: the ignored files of this machine. They wait in the ready copy while the application does not run here. A cache among
+// Rule `exact-folder`: the ignored files of this machine. They wait in the ready copy while the application does not run here. A cache among
 // them describes the data of its time, so they return only if the cluster has had no other batch since, and no start was taken back.
 
 import * as fs from 'node:fs';

@@ -31,11 +31,11 @@ test.each<[Partial<FolderSettings>, string]>([
   [{ ignored: ["'cache'"] }, 'or quotes'],
   [{ ignored: ['../cache.db'] }, 'an absolute path'],
   [{ dir: '/dev' }, 'is a mount point'],
-])('rule 28: refuses %j', (given, text) => {
+])('rule folder-limits: refuses %j', (given, text) => {
   expect(() => layout(given)).toThrow(text);
 });
 
-test("rule 28: refuses a folder with the node's own data", () => {
+test("rule folder-limits: refuses a folder with the node's own data", () => {
   expect(() => layout({}, { 'the backups': 'no-data/backups' })).toThrow('contains the backups');
 });
 
@@ -70,7 +70,7 @@ test.each([
   expect([mayBeLost(path), mayBeLost('/var/a.db'), ignored]).toEqual([true, false, []]);
 });
 
-test('rule 29: a launcher starts beside the folder of one that has not joined yet', () => {
+test('rule data-kind: a launcher starts beside the folder of one that has not joined yet', () => {
   using root = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-layout-'));
   const first = new LocalFolder(layout({ dir: join(root.path, '1') }), () => {});
   fs.mkdirSync(join(first.folder, 'node'));

@@ -1,4 +1,4 @@
-// Rule 28: checks --dir, --file and --ignore against each other and against the machine.
+// Rule `folder-limits`: checks --dir, --file and --ignore against each other and against the machine.
 
 import * as fs from 'node:fs';
 import { dirname, isAbsolute, relative, resolve } from 'node:path';

@@ -41,7 +41,7 @@ import {
 import { readFolder } from './read-folder.ts';
 import { hasAllOf, originOf } from './same-bytes.ts';
 
-/** Rule 36: only the newest folder whose name begins like this is kept. */
+/** Rule `compare-first`: only the newest folder whose name begins like this is kept. */
 const OF_CRASH = 'found-crash-';
 /** Each attempt reads all entries. */
 const ROOM_RETRY_MS = 30_000;
@@ -75,7 +75,7 @@ export class LocalFolder extends LocalData implements ApplicationData {
     this.layout = layout;
     this.database = layout.databases[0];
     this.fileSystem = testFileSystem(this.folder);
-    // Otherwise a launcher that starts beside this one would take it for its own earlier one (rule 29).
+    // Otherwise a launcher that starts beside this one would take it for its own earlier one (rule `data-kind`).
     if (!fs.existsSync(this.recordPath)) this.record.write({ cluster: 0, isFolder: true });
     // The launcher's folder may come from the time of a single file.
     removeAll(join(this.folder, 'ready.db'));

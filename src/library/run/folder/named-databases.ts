@@ -1,4 +1,4 @@
-// Rule 27: the databases of --file within a folder. The launcher reads them through their WAL, and opens no other file with
+// Rule `named-databases`: the databases of --file within a folder. The launcher reads them through their WAL, and opens no other file with
 // SQLite. One that the application replaces is an ordinary file until the application has opened it again.
 
 import * as fs from 'node:fs';
@@ -99,7 +99,7 @@ export class NamedDatabases implements Reserved {
     batch.touch(item.id);
     item.changedNs = null;
     const stored = { ...blocks, chunk: (first: number) => readBlocks(blocks, first) };
-    // The launcher's own descriptor must be closed now, because closing it later would drop SQLite's locks (rule 7).
+    // The launcher's own descriptor must be closed now, because closing it later would drop SQLite's locks (rule `read-only-wal`).
     surveyor.release(item);
     const reader = await open({ path: at, stored, writtenAtMs });
     const inodes = reader.stats.map(inodeOf);

@@ -1,4 +1,4 @@
-// Rule 24: the files that some process may have open for writing. A store through a memory map makes no event, so each of them
+// Rule `open-files`: the files that some process may have open for writing. A store through a memory map makes no event, so each of them
 // is checked for each answer, until the kernel says that it has no writer.
 //
 // The check is one stat(). Writing a file's pages back protects them, so that the next store changes its time of change. That

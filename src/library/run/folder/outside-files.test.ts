@@ -30,13 +30,16 @@ async function found(files: string[], since = 0): Promise<string[]> {
 
 const onUnix = test.runIf(process.platform !== 'win32');
 
-onUnix('rule 46: a file beside the folder or on another volume is found', async () => {
+onUnix('rule outside-files: a file beside the folder or on another volume is found', async () => {
   const files = ['config/key', 'data/application/ü/upload'];
   expect(await found(files)).toEqual(files);
 });
 
-onUnix('rule 46: replicated, confirmed, shared, temporary and older files pass', async () => {
-  const inData = ['app', 'node', 'cache', 'share', 'memory'].map(name => `data/${name}/a`);
-  expect(await found([...inData, 'hosts', 'code/a'])).toEqual([]);
-  expect(await found(['data/old'], Date.now() + 60_000)).toEqual([]);
-});
+onUnix(
+  'rule outside-files: replicated, confirmed, shared, temporary and older files pass',
+  async () => {
+    const inData = ['app', 'node', 'cache', 'share', 'memory'].map(name => `data/${name}/a`);
+    expect(await found([...inData, 'hosts', 'code/a'])).toEqual([]);
+    expect(await found(['data/old'], Date.now() + 60_000)).toEqual([]);
+  },
+);

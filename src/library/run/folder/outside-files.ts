@@ -1,4 +1,4 @@
-// Rule 46: finds the files that the application has written to the volumes of its container, outside the folder. An image may
+// Rule `outside-files`: finds the files that the application has written to the volumes of its container, outside the folder. An image may
 // have further paths for its data than those that its user has pointed to --dir.
 
 import * as fs from 'node:fs';

@@ -42,7 +42,7 @@ function machine() {
   return { top, dir, targets };
 }
 
-describe.runIf(process.platform !== 'win32')('rule 31', () => {
+describe.runIf(process.platform !== 'win32')('rule outside-links', () => {
   test.each([
     ['another disk', '../../../disk', 'disk'],
     ['a file', 'TOP/disk/old', 'disk/old'],

@@ -1,4 +1,4 @@
-// Rule 31: finds the symbolic links that lead out of the folder to a writable place. Only the link is replicated, so a failover
+// Rule `outside-links`: finds the symbolic links that lead out of the folder to a writable place. Only the link is replicated, so a failover
 // would lose what the application writes there. Absolute paths are of the type Path here too, so that any name survives.
 
 import * as fs from 'node:fs';

@@ -1,4 +1,4 @@
-// Rule 28: what a standby has at the path of --dir. It is a read-only folder with an empty folder at each of the cluster's
+// Rule `folder-limits`: what a standby has at the path of --dir. It is a read-only folder with an empty folder at each of the cluster's
 // first paths. So `mkdir -p` works, and even root can't open the files that a command would look for.
 //
 // The record lists its paths before the first is made, and until the last is removed. So neither a kill nor a `chmod` turns a

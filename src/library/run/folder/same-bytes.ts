@@ -1,4 +1,4 @@
-// Rule 36: finds out whether a folder whose times have changed has other bytes too. A start script's `chown -R` changes the
+// Rule `compare-first`: finds out whether a folder whose times have changed has other bytes too. A start script's `chown -R` changes the
 // time of change of every file, and must not cost a whole copy with each restart.
 
 import * as fs from 'node:fs';

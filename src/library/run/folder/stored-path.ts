@@ -1,4 +1,4 @@
-// Rule 32: searches the folder's files and links for the paths of the members' folders.
+// Rule `same-path`: searches the folder's files and links for the paths of the members' folders.
 
 import * as fs from 'node:fs';
 import { blocksOf, locate, type Path, textOfPath } from '../../run-format/folder-entries.ts';
@@ -35,7 +35,7 @@ export function* findText(
   return undefined;
 }
 
-/** It opens and closes every file, so the launcher must not have attached to a database yet (rule 7). */
+/** It opens and closes every file, so the launcher must not have attached to a database yet (rule `read-only-wal`). */
 export function* findOnDisk(
   { path: root, isIgnored }: Layout,
   paths: readonly string[],

@@ -1,4 +1,4 @@
-// Rule 22: looks at the paths that have had an event, and changes the next batch to what is there now. An event only says
+// Rule `own-watcher`: looks at the paths that have had an event, and changes the next batch to what is there now. An event only says
 // where to look. A renamed file is recognized by its inode, and keeps its blocks.
 
 import type { BigIntStats } from 'node:fs';
@@ -19,10 +19,10 @@ import type { NextBatch } from './next-batch.ts';
 import type { OpenFiles } from './open-files.ts';
 import type { Change, Watcher } from './watcher.ts';
 
-/** Rule 35: every node must be able to go through the tree, which takes stack. No path within the system's limit has more folders. */
+/** Rule `rebuilt-copy`: every node must be able to go through the tree, which takes stack. No path within the system's limit has more folders. */
 export const DEPTH_MAX = 2048;
 
-/** The files that only SQLite may open (rule 7). */
+/** The files that only SQLite may open (rule `read-only-wal`). */
 export interface Reserved {
   has(path: Path): boolean;
   /** Throws if the file is one of them under another name. */

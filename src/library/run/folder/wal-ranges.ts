@@ -1,4 +1,4 @@
-// Rule 26: the part of a `-wal` that can have changed, for a database that no --file names and that SQLite is using. Under one header, SQLite changes
+// Rule `whole-comparison`: the part of a `-wal` that can have changed, for a database that no --file names and that SQLite is using. Under one header, SQLite changes
 // no frame that its index has counted, and ignores all frames from the first one with another salt on.
 
 import * as fs from 'node:fs';

@@ -1,4 +1,4 @@
-// Rules 22 and 23: learns which paths of a folder were opened or changed. Linux queues an inotify event inside the system call
+// Rules `own-watcher` and `rescan`: learns which paths of a folder were opened or changed. Linux queues an inotify event inside the system call
 // that causes it, so the event is in the queue before the application can write an answer.
 
 import * as fs from 'node:fs';

@@ -241,7 +241,7 @@ test.each<[string, Given, boolean, string[], string?]>([
     true,
     ['unblock'],
   ],
-])('rule 16: the stop of %s', async (_, given, isComplete, expected, text) => {
+])('rule single-node: the stop of %s', async (_, given, isComplete, expected, text) => {
   const { keeper, steps, logged } = setUp(given);
   await keeper.leave(isComplete);
   expect([steps, logged]).toEqual([expected, text ? [expect.stringContaining(text)] : []]);
@@ -252,7 +252,7 @@ test.each<[Given, string[], string | null]>([
   [{ found: OWN, batch: 5, file: { leave: async () => false } }, ['move found'], '/found'],
   [{ found: OWN, batch: 5, size: 2 }, ['move found'], '/found'],
 ])(
-  'rule 37: the last writes are left or set aside, and that is logged: %#',
+  'rule last-batch: the last writes are left or set aside, and that is logged: %#',
   async (given, expected, target) => {
     const { keeper, steps, logged } = setUp(given);
     expect([await keeper.keepUnreplicated(), steps]).toEqual([target, expected]);
@@ -260,7 +260,7 @@ test.each<[Given, string[], string | null]>([
   },
 );
 
-test('rule 29: the other flag touches nothing, and a stop that cannot wait only logs its error', async () => {
+test('rule data-kind: the other flag touches nothing, and a stop that cannot wait only logs its error', async () => {
   const unblock = () => {
     throw new Error('lost');
   };

@@ -83,7 +83,7 @@ export class DataKeeper {
     await this.#replace(writer);
   }
 
-  /** Rule 16. @param isComplete The launcher's own file has exactly the pages of the cluster. */
+  /** Rule `single-node`. @param isComplete The launcher's own file has exactly the pages of the cluster. */
   async leave(isComplete: boolean): Promise<void> {
     const { node, state, file, log } = this.#parts;
     const { pointer } = state;
@@ -107,7 +107,7 @@ export class DataKeeper {
   }
 
   /**
-   * Rule 37: the application has written at an orderly end, and its last batch has not come in time. A cluster of one adopts that
+   * Rule `last-batch`: the application has written at an orderly end, and its last batch has not come in time. A cluster of one adopts that
    * data at its next start. Resolves to the path to which it is set aside otherwise.
    */
   async keepUnreplicated(): Promise<string | null> {
@@ -129,7 +129,7 @@ export class DataKeeper {
     return target;
   }
 
-  /** For a stop that can't wait for leave(). Rule 17: only the placeholder goes, and data stays as it is. */
+  /** For a stop that can't wait for leave(). Rule `placeholder`: only the placeholder goes, and data stays as it is. */
   abandon(): void {
     try {
       this.#parts.file.unblock();
@@ -138,7 +138,7 @@ export class DataKeeper {
     }
   }
 
-  /** Rule 29. The first data of a new cluster may come from a member with the other flag. */
+  /** Rule `data-kind`. The first data of a new cluster may come from a member with the other flag. */
   #checkKind(pointer: Pointer): void {
     const refusal = otherKindOf(pointer, this.#parts.file.isFolder);
     if (refusal !== null) throw refusal;
@@ -201,7 +201,7 @@ export class DataKeeper {
     }
   }
 
-  /** Rules 16 and 36: the previous data is kept, unless the data at the path has all of it, or is the application's own later state. */
+  /** Rules `single-node` and `compare-first`: the previous data is kept, unless the data at the path has all of it, or is the application's own later state. */
   async #adopt(writer: PageWriter): Promise<void> {
     const { state, file, log } = this.#parts;
     const stored = storedFile(state, writer.pointer);
@@ -219,7 +219,7 @@ export class DataKeeper {
     log('info', `${file.path} is newer than the node's copy, and is adopted${kept}`);
   }
 
-  /** Rule 34: the ignored files that came with the data belong to its batch. */
+  /** Rule `exact-folder`: the ignored files that came with the data belong to its batch. */
   #keepIgnored({ pointer }: PageWriter): void {
     this.#parts.file.reached(pointer.batch);
   }

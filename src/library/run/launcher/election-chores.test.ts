@@ -42,7 +42,7 @@ test("it releases what this node's earlier process and epochs have left", () => 
   expect(released).toEqual([40, 10]);
 });
 
-test('rule 10: a leader hands over only to another holder that it has seen renew its request', () => {
+test('rule local-leader: a leader hands over only to another holder that it has seen renew its request', () => {
   const { queue, node, chores } = setUp();
   const transfersAfter = (change: () => unknown) => {
     node.transferLeadership.mockClear();

@@ -51,7 +51,7 @@ export class ElectionChores {
   }
 
   /**
-   * Rule 10. A transfer to a frozen node would stop all writes for an election timeout, so the leader tries only after
+   * Rule `local-leader`. A transfer to a frozen node would stop all writes for an election timeout, so the leader tries only after
    * it has seen the holder renew its request.
    */
   #moveLeadership(holder: Candidate | undefined): void {

@@ -64,7 +64,7 @@ export interface Outcome {
   readonly servedMs: number | null;
   /** Whether the file has exactly the pages of the cluster. */
   readonly isComplete: boolean;
-  /** Rule 37: the application was asked to stop, and may have written more than the cluster has. */
+  /** Rule `last-batch`: the application was asked to stop, and may have written more than the cluster has. */
   readonly isAhead: boolean;
 }
 
@@ -237,7 +237,7 @@ export class Epoch {
     this.stop(`it ${exit.text}`);
   }
 
-  /** Rule 3. */
+  /** Rule `ready-check`. */
   async #untilReady(application: Application, limitMs: number, limit: string): Promise<void> {
     const { clock, log } = this.#parts;
     const from = clock.now();
@@ -277,7 +277,7 @@ export class Epoch {
     await this.#finish(route);
   }
 
-  /** Rule 9: ends the epoch if the application hangs. */
+  /** Rule `epoch-end`: ends the epoch if the application hangs. */
   async #watch(application: Application, { requests }: LocalRoute): Promise<void> {
     const { clock } = this.#parts;
     let [awakeMs, seenAt] = [0, clock.now()];
@@ -334,7 +334,7 @@ export class Epoch {
     );
   }
 
-  /** Rule 11. The gate stays open, so that the application can still answer while it shuts down. */
+  /** Rule `orderly-stop`. The gate stays open, so that the application can still answer while it shuts down. */
   async #finish({ gate, requests, epoch }: LocalRoute): Promise<void> {
     const { state, settings, clock, log } = this.#parts;
     const stepMs = settings.stopMs / 3;

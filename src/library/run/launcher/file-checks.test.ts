@@ -53,7 +53,7 @@ test('an error is logged once in a row, and not during a stop', async () => {
   expect(logged).toEqual(['a', 'b', 'b']);
 });
 
-test('rule 39: a copy counts for ten seconds from the beginning of the last good check', async () => {
+test('rule unfit-standby: a copy counts for ten seconds from the beginning of the last good check', async () => {
   const { checks, clock, begins, ends } = setUp();
   clock.at += 60_000;
   expect(checks.unreadyText).toBeNull();

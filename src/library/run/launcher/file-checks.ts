@@ -23,7 +23,7 @@ export class FileChecks {
     this.#parts = parts;
   }
 
-  /** Rule 39: the reason why this node could not take over at once, or null. */
+  /** Rule `unfit-standby`: the reason why this node could not take over at once, or null. */
   get unreadyText(): string | null {
     if (this.#problem !== null) return `Its last check has failed: ${this.#problem}.`;
     const ageMs = this.#parts.clock.now() - (this.#currentAt ?? Infinity);

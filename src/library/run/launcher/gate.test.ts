@@ -135,21 +135,24 @@ test('only the first batch changes the roster, and batches take turns with delet
   expect([steps[0]!.name, await next(), await last]).toEqual(['write', '', undefined]);
 });
 
-test.each(['write', 'confirm', 'look'])('rule 9: after a failed %s, nothing passes', async name => {
-  const { gate, changes, ended, steps } = manual();
-  const error = name === 'confirm' ? new Deposed() : new Error('failed');
-  changes.hasChanges = name === 'write';
-  const waiting = gate.pass(gate.arrive(false));
-  if (name === 'look') {
-    Object.defineProperty(changes, 'hasChanges', {
-      get() {
-        throw error;
-      },
-    });
+test.each(['write', 'confirm', 'look'])(
+  'rule epoch-end: after a failed %s, nothing passes',
+  async name => {
+    const { gate, changes, ended, steps } = manual();
+    const error = name === 'confirm' ? new Deposed() : new Error('failed');
+    changes.hasChanges = name === 'write';
+    const waiting = gate.pass(gate.arrive(false));
+    if (name === 'look') {
+      Object.defineProperty(changes, 'hasChanges', {
+        get() {
+          throw error;
+        },
+      });
+      await expect(gate.pass()).rejects.toBe(error);
+    } else steps[0]!.fail(error);
+    await expect(waiting).rejects.toBe(error);
     await expect(gate.pass()).rejects.toBe(error);
-  } else steps[0]!.fail(error);
-  await expect(waiting).rejects.toBe(error);
-  await expect(gate.pass()).rejects.toBe(error);
-  await expect(gate.open(roster => roster)).rejects.toBe(error);
-  expect([ended.signal.reason, gate.isDeposed]).toEqual([error, name === 'confirm']);
-});
+    await expect(gate.open(roster => roster)).rejects.toBe(error);
+    expect([ended.signal.reason, gate.isDeposed]).toEqual([error, name === 'confirm']);
+  },
+);

@@ -52,7 +52,7 @@ export class Gate {
     return this.#parts.ended.signal.reason instanceof Deposed;
   }
 
-  /** Rule 4: replicates what the start has changed, as one batch with this change of the roster. */
+  /** Rule `first-batch`: replicates what the start has changed, as one batch with this change of the roster. */
   async open(alongside: RosterChange): Promise<void> {
     this.#alongside = alongside;
     await this.#wait(1, CONFIRMED);
@@ -77,7 +77,7 @@ export class Gate {
     return this.#shared.batch.then(batch => this.#passWith(batch, ticket) ?? undefined);
   }
 
-  /** Rule 30: as pass(), once the application has ended. */
+  /** Rule `audit`: as pass(), once the application has ended. */
   passLast(): Promise<void> | null {
     this.#parts.changes.rescan?.();
     return this.pass();
@@ -96,7 +96,7 @@ export class Gate {
 
   #passWith(batch: number, ticket: Ticket): Promise<void> | null {
     const { ended } = this.#parts;
-    // Rule 9: the gate never opens again.
+    // Rule `epoch-end`: the gate never opens again.
     if (ended.signal.aborted) return Promise.reject(ended.signal.reason);
     const isOpen = batch <= this.#batches.committed && ticket < this.#rounds.confirmed;
     return isOpen ? null : this.#wait(batch, ticket);

@@ -18,11 +18,11 @@ async function waitOf(roster: object | null, node = {}, queue = [{ node: 2, toke
   return clock.at - 100;
 }
 
-test("rule 37: a standby waits for another node's stop up to its limit, and briefly for the notice of one", async () => {
+test("rule last-batch: a standby waits for another node's stop up to its limit, and briefly for the notice of one", async () => {
   expect([await waitOf(STOPPING), await waitOf({ serving: { epoch: 5 } })]).toEqual([1000, 300]);
 });
 
-test('rule 37: it does not wait for a start, for itself, or without a part in the quorum', async () => {
+test('rule last-batch: it does not wait for a start, for itself, or without a part in the quorum', async () => {
   const waits = [
     waitOf({ serving: { epoch: 4 }, stop: { epoch: 4 } }),
     waitOf(STOPPING, {}, []),

@@ -1,4 +1,4 @@
-// Rule 37: when all nodes are stopped at once, the standbys keep the quorum until the active node has replicated its last writes.
+// Rule `last-batch`: when all nodes are stopped at once, the standbys keep the quorum until the active node has replicated its last writes.
 
 import { pause } from '../../../core/base/clock.ts';
 import { ELECTION, type EpochParts } from './epoch.ts';

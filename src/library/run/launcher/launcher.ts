@@ -102,12 +102,12 @@ export class Launcher implements Router {
   #roster: Roster = EMPTY_ROSTER;
   #hasData = false;
   #isFolder = false;
-  /** Rule 29: the cluster has got the other kind of data since this launcher has registered. */
+  /** Rule `data-kind`: the cluster has got the other kind of data since this launcher has registered. */
   #isRefused = false;
   #heldAt: number;
   /** The file at the path has exactly the pages of the cluster. */
   #isComplete = false;
-  /** Rule 37: the end of an epoch during the stop has left data, which was set aside to this path unless it is null. */
+  /** Rule `last-batch`: the end of an epoch during the stop has left data, which was set aside to this path unless it is null. */
   #unreplicated: { readonly setAside: string | null } | null = null;
   /** It never rejects. */
   #keeping: Promise<void> | null = null;
@@ -213,7 +213,7 @@ export class Launcher implements Router {
     ];
   }
 
-  /** Rule 9: a sole member keeps its epoch through a pause. */
+  /** Rule `epoch-end`: a sole member keeps its epoch through a pause. */
   get uncontested(): string | null {
     return this.#parts.node.members.list().length === 1 ? ELECTION : null;
   }
@@ -245,7 +245,7 @@ export class Launcher implements Router {
     }
   }
 
-  /** Rule 21. Resolves to false if the application has served on that node already. */
+  /** Rule `chosen-node`. Resolves to false if the application has served on that node already. */
   transfer(to: NodeId): Promise<boolean> {
     return transfer(this.#parts, to, this.#stopping.signal);
   }
@@ -406,7 +406,7 @@ export class Launcher implements Router {
       !(this.#lacksCopy && leavesToOthers(facts));
     switch (state.kind) {
       case 'standby':
-        // Rule 20: requests would wait for the rest of this node's copy.
+        // Rule `ready-copy`: requests would wait for the rest of this node's copy.
         if (this.#checks.pending !== null && facts.queue.some(id => id !== facts.self)) return;
         if (isWilling && campaigns(facts)) this.#beginCampaign();
         return;
@@ -426,7 +426,7 @@ export class Launcher implements Router {
     }
   }
 
-  /** Rule 19. */
+  /** Rule `reachability`. */
   #yields(facts: SuccessionFacts): boolean {
     const { clock, log } = this.#parts;
     if (clock.now() < this.#yieldAt || !this.#ports.isRecorded || !isCutOff(facts)) return false;

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { EMPTY_ROSTER, type Roster, type RosterChange, registered } from '../decisions/roster.ts';
 import { PlaceRecord } from './place-record.ts';
 
-test('rule 32: the place is recorded once, from format 14 on, and again after a failure', async () => {
+test('rule same-path: the place is recorded once, from format 14 on, and again after a failure', async () => {
   const [node, place] = [
     { id: 1, clusterFormat: 13 },
     { machine: 'a', path: '/data' },

@@ -1,4 +1,4 @@
-// Rule 32: keeps this launcher's place in the roster, from the cluster format on that has places.
+// Rule `same-path`: keeps this launcher's place in the roster, from the cluster format on that has places.
 
 import { PLACES_FORMAT } from '../decisions/folder-paths.ts';
 import { type Place, placed, type Roster } from '../decisions/roster.ts';

@@ -55,7 +55,7 @@ function setUp() {
   return { world, checks, after };
 }
 
-test('rule 19: each known port is probed every ten seconds, and the results are recorded once', async () => {
+test('rule reachability: each known port is probed every ten seconds, and the results are recorded once', async () => {
   const { world, checks, after } = setUp();
   expect([await after(0), world.changes]).toEqual([[2, 3], 0]);
   expect([await after(1), checks.isRecorded]).toEqual([[], false]);
@@ -65,7 +65,7 @@ test('rule 19: each known port is probed every ten seconds, and the results are 
   expect([await after(1), checks.isRecorded]).toEqual([[2, 3, 44], false]);
 });
 
-test('rule 19: a port is blocked after three failures, and the first makes the other ports due', async () => {
+test('rule reachability: a port is blocked after three failures, and the first makes the other ports due', async () => {
   const { world, checks, after } = setUp();
   world.blocked.add(3);
   await after(0);
@@ -81,7 +81,7 @@ test('rule 19: a port is blocked after three failures, and the first makes the o
   expect([checks.problemWith(3), world.roster.launchers[1]!.unreached]).toEqual([null, []]);
 });
 
-test('rule 19: a launcher that no longer renews its request is lost, not blocked', async () => {
+test('rule reachability: a launcher that no longer renews its request is lost, not blocked', async () => {
   const { world, checks, after } = setUp();
   world.blocked.add(3);
   world.renews = false;
@@ -89,7 +89,7 @@ test('rule 19: a launcher that no longer renews its request is lost, not blocked
   expect([checks.problemWith(3), checks.isRecorded]).toEqual([null, false]);
 });
 
-test('rule 19: a node that another one misses checks all ports at once, and only once', async () => {
+test('rule reachability: a node that another one misses checks all ports at once, and only once', async () => {
   const { world, after } = setUp();
   await after(0);
   const launchers = { ...world.roster.launchers, 2: { ...record(2), unreached: [1] } };

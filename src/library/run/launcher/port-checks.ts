@@ -1,4 +1,4 @@
-// Rule 19: probes the client ports of the other launchers, and records in the roster which ones this node can't reach.
+// Rule `reachability`: probes the client ports of the other launchers, and records in the roster which ones this node can't reach.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { NodeId } from '../../../core/engine/raft/types.ts';

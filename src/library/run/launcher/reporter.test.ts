@@ -79,7 +79,7 @@ test("it repeats the outputs of the roster's failures, its own and those that it
   expect([linesOf(), reporter.totals.failures]).toEqual([['second', 'first', 'n2 at 1000'], 2]);
 });
 
-test("rule 38: it knows its own disk, and a peer's while that has reported lately", () => {
+test("rule disk-reserve: it knows its own disk, and a peer's while that has reported lately", () => {
   const { reporter } = setUp();
   const launcher = { freeBytes: 5, outputs: [] };
   reporter.heard([heardFrom(2, launcher, 29_999), heardFrom(3, launcher, 30_000)]);

@@ -126,7 +126,7 @@ export class Reporter implements ApplicationReporter {
     return { ...failure, ...key };
   }
 
-  /** Rule 38. */
+  /** Rule `disk-reserve`. */
   diskOf(id: NodeId): Measured | undefined {
     const { node, gauges } = this.#parts;
     return id === node.id ? { freeBytes: gauges.freeBytes } : this.#peers.get(id);

@@ -32,7 +32,7 @@ test.each([
   [[99, 10, 10], 'n2 and n3 has'],
   [[99, 10], 'n2 has'],
   [[null, null, undefined], null],
-])('rule 38: with %j MiB free, growth is refused for: %s', (free, names) => {
+])('rule disk-reserve: with %j MiB free, growth is refused for: %s', (free, names) => {
   const { send } = setUp(...free);
   expect([send(0), send(128)]).toEqual([null, null]);
   expect(send(1)).toEqual(
@@ -40,7 +40,7 @@ test.each([
   );
 });
 
-test('rule 38: without room, data may change and shrink, and new room begins the count again', () => {
+test('rule disk-reserve: without room, data may change and shrink, and new room begins the count again', () => {
   const { send, measure } = setUp(10);
   expect([send(0), send(0, 100 * MIB), send(-500), send(100)]).toEqual([null, null, null, null]);
   measure(1, 99);
@@ -50,7 +50,7 @@ test('rule 38: without room, data may change and shrink, and new room begins the
   expect(send(0, 1)).not.toBeNull();
 });
 
-test("rule 38: the bytes since a peer's last measurement count against it", () => {
+test("rule disk-reserve: the bytes since a peer's last measurement count against it", () => {
   const { send, measure } = setUp(999, 100, 100);
   expect([send(999, 30 * MIB), send(999, 6 * MIB), send(999)]).toEqual([null, null, null]);
   expect(send(999)).toContain('n2 and n3');

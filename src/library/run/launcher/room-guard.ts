@@ -1,4 +1,4 @@
-// Rule 38: refuses a batch before it fills a disk. A node without room for its log ends, and can't start again.
+// Rule `disk-reserve`: refuses a batch before it fills a disk. A node without room for its log ends, and can't start again.
 
 import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { RunNode, RunState } from '../state/run-state.ts';

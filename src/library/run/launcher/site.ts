@@ -61,9 +61,9 @@ export interface ApplicationData {
   /** Those that the running epoch has found in a folder. */
   readonly problems?: { readonly all: readonly LocalProblem[] };
   find(): Found | Promise<Found>;
-  /** Rule 36: whether data that find() calls foreign is still the launcher's own, with other times. */
+  /** Rule `compare-first`: whether data that find() calls foreign is still the launcher's own, with other times. */
   hasOnlyOwn?(stored: StoredPages): Promise<boolean>;
-  /** Rule 36: whether the data at the path has all the bytes of `stored`. */
+  /** Rule `compare-first`: whether the data at the path has all the bytes of `stored`. */
   hasAllOf(stored: StoredPages): Promise<boolean>;
   /** Undefined if no single file is at the path. */
   access(): FileAccess | undefined;
@@ -75,16 +75,16 @@ export interface ApplicationData {
   costliestPaths(): PathCost[];
   /** Moves the file into the launcher's folder, and returns its new path. `ready` makes it the start of the next copy, unless it is still in use. */
   move(as: 'ready' | 'original' | 'found'): string | Promise<string>;
-  /** Rules 17 and 28: puts a placeholder at the path. `cluster` is 0 while the cluster has no data. */
+  /** Rules `placeholder` and `folder-limits`: puts a placeholder at the path. `cluster` is 0 while the cluster has no data. */
   block(cluster: number): void | Promise<void>;
   unblock(): void;
-  /** Rule 31: rejects if a link leads out of the folder at `source`. */
+  /** Rule `outside-links`: rejects if a link leads out of the folder at `source`. */
   checkLinks?(source: string): Promise<void>;
   /** Returns the changes from `stored` to the file at `source`, which stays as it is. */
   read(source: string, stored: StoredPages): Batch;
   /** Writes a copy of `stored` into the launcher's folder, and returns its path. */
   keep(stored: StoredPages): Promise<string>;
-  /** Rule 20: updates the copy that write() will need. */
+  /** Rule `ready-copy`: updates the copy that write() will need. */
   follow(current: () => StoredPages): Promise<void>;
   /** Why write() would fail for lack of room, as of the last follow(); otherwise null. */
   readonly lacksRoom: string | null;
@@ -92,9 +92,9 @@ export interface ApplicationData {
   write(stored: StoredPages, cluster: number): Promise<void>;
   /** Records that the launcher's own file has this batch. Never throws. */
   reached(batch: number): void;
-  /** Rule 37: records that it has writes which are in no batch. Never throws. */
+  /** Rule `last-batch`: records that it has writes which are in no batch. Never throws. */
   markAhead(): void;
-  /** Rule 16: hands the launcher's own file over to the user. Returns false if it is not complete. */
+  /** Rule `single-node`: hands the launcher's own file over to the user. Returns false if it is not complete. */
   leave(position: Position): Promise<boolean>;
 }
 
@@ -116,17 +116,17 @@ export interface Unready {
 export interface StartContext {
   /** No application has served in this cluster yet. */
   readonly isFirstStart: boolean;
-  /** Rule 32: the paths that no replicated file may contain, for the present members. */
+  /** Rule `same-path`: the paths that no replicated file may contain, for the present members. */
   privatePaths(): readonly string[];
 }
 
 /** What is known about the ports of a running application. */
 export interface ApplicationPorts {
-  /** Rule 41: the detail of PORT_UNGUARDED, or null. */
+  /** Rule `open-ports`: the detail of PORT_UNGUARDED, or null. */
   readonly problem: string | null;
-  /** Rule 45: it has answered its ready path twice on one connection. */
+  /** Rule `connection-reuse`: it has answered its ready path twice on one connection. */
   readonly keepsConnections: boolean;
-  /** Rule 40: the address of loopback at which only this instance listens on the port. Null if there is none. */
+  /** Rule `tcp-gate`: the address of loopback at which only this instance listens on the port. Null if there is none. */
   hostOf(ownPort: number): string | null;
 }
 
@@ -141,7 +141,7 @@ export interface Application {
   readonly suspendedMs: number;
   /** Whether a probe has reached it. */
   readonly hasListened: boolean;
-  /** Rule 18: it can't go on for much longer, and needs an orderly end. */
+  /** Rule `lost-locks`: it can't go on for much longer, and needs an orderly end. */
   readonly mustRestart: boolean;
   /** The last lines of its output. They may have secrets, so they are neither logged nor stored. */
   readonly output: readonly string[];
@@ -149,18 +149,18 @@ export interface Application {
   probe(): Promise<Unready | null>;
   /** Whether it has read more of one of these requests' bodies since the previous call. */
   hasReadMore(requests: Iterable<OpenRequest>): boolean;
-  /** Rules 4 and 5: begins to follow the file. Rejects with the reason if that would not be safe. */
+  /** Rules `first-batch` and `file-in-use`: begins to follow the file. Rejects with the reason if that would not be safe. */
   attach(stored: StoredPages, signal: AbortSignal, context: StartContext): Promise<Changes>;
-  /** Rule 11: signals all its processes, and kills those that are left after `graceMs`. */
+  /** Rule `orderly-stop`: signals all its processes, and kills those that are left after `graceMs`. */
   stop(graceMs: number): Promise<void>;
   /** Kills it, and releases the file. */
   close(): Promise<void>;
 }
 
 export interface Changes {
-  /** Rule 24: while `hasChanges` is costly, returns a promise after which one look serves all callers so far. */
+  /** Rule `open-files`: while `hasChanges` is costly, returns a promise after which one look serves all callers so far. */
   sharedLook?(): Promise<void> | undefined;
-  /** Rule 30: the next batch also has the changes for which there was no event. */
+  /** Rule `audit`: the next batch also has the changes for which there was no event. */
   rescan?(): void;
   /** Whether the application has committed anything that is in no batch yet. Throws if the file can't be followed. */
   readonly hasChanges: boolean;

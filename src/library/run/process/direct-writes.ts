@@ -1,4 +1,4 @@
-// Rule 24: finds the files to which a direct write may be in progress. With Linux's AIO, such a write changes the file's time when it
+// Rule `open-files`: finds the files to which a direct write may be in progress. With Linux's AIO, such a write changes the file's time when it
 // is submitted, and makes no event when it lands. No call waits for it, so a reading in between has the old bytes.
 
 import * as fs from 'node:fs';

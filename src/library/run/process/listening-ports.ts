@@ -1,4 +1,4 @@
-// Rules 40 and 41: finds the TCP ports on which the application's processes listen. A port beyond loopback takes writes that
+// Rules `tcp-gate` and `open-ports`: finds the TCP ports on which the application's processes listen. A port beyond loopback takes writes that
 // no gate holds, and a port of --tcp may belong to an earlier instance.
 
 import { setTimeout as pause } from 'node:timers/promises';

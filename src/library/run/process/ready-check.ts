@@ -84,7 +84,7 @@ function ask(
   });
 }
 
-/** Rule 45: whether the server answers a second request on the connection of the first. */
+/** Rule `connection-reuse`: whether the server answers a second request on the connection of the first. */
 export async function keepsConnections(
   host: string,
   port: number,
@@ -111,7 +111,7 @@ export function takesConnections(host: string, port: number): Promise<boolean> {
   return promise.finally(() => socket.destroy());
 }
 
-/** Rule 2: an earlier instance that still listens would take the writes. */
+/** Rule `private-port`: an earlier instance that still listens would take the writes. */
 export async function freePort(): Promise<number> {
   const server = createServer().listen(0, LOOPBACK[0]);
   await once(server, 'listening');

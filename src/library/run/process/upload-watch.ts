@@ -1,4 +1,4 @@
-// Rule 9: finds out whether the application keeps reading an upload, behind which a server with one thread answers no probe.
+// Rule `epoch-end`: finds out whether the application keeps reading an upload, behind which a server with one thread answers no probe.
 
 import type { OpenRequest } from '../launcher/open-requests.ts';
 import { tcpSockets } from './tcp-sockets.ts';

@@ -1,4 +1,4 @@
-// Rule 12: holds requests while no application serves, and releases them in a growing window. All at once, they would
+// Rule `held-requests`: holds requests while no application serves, and releases them in a growing window. All at once, they would
 // overflow a small listen queue.
 
 import { ShortLivedSet } from '../../../core/base/short-lived-set.ts';

@@ -1,4 +1,4 @@
-// Rule 45: decides whether a request may reuse a connection to the application. Some servers, such as uWSGI, close each
+// Rule `connection-reuse`: decides whether a request may reuse a connection to the application. Some servers, such as uWSGI, close each
 // connection after its answer without saying so, and a write that meets that close can't be repeated.
 
 import type { ApplicationPorts } from '../launcher/site.ts';

@@ -11,7 +11,7 @@ export interface ListenAddress {
   /** The clients' address. Undefined for all addresses of the machine. */
   readonly host: string | undefined;
   readonly port: number;
-  /** Rule 44: `port` also takes the other launchers' connections, at all other addresses. */
+  /** Rule `bound-address`: `port` also takes the other launchers' connections, at all other addresses. */
   readonly isOpenToPeers?: boolean;
 }
 

@@ -1,4 +1,4 @@
-// Rule 43: the value of --proxies, which decides whose requests are served, and whose forwarded headers are passed on.
+// Rule `trusted-proxies`: the value of --proxies, which decides whose requests are served, and whose forwarded headers are passed on.
 
 import { BlockList, isIP } from 'node:net';
 import { isLoopback } from '../../../core/transport/address.ts';

@@ -25,8 +25,9 @@ test.each([
   ['shop:81', 'Refresh: 5; URL=http://localhost:41234/a', 'Refresh: 5; URL=http://shop:81/a'],
   ['shop:81', "Refresh: 0;url='http://shop:41234'", "Refresh: 0;url='http://shop:81'"],
   ['no/host$&', 'Location: http://localhost:41234/', 'Location: http://localhost/'],
-])('rule 42: with the host %s, %s gets the port that the client has used', (host, line, wanted) =>
-  expect(rewritten(host, line)).toBe(wanted),
+])(
+  'rule redirects: with the host %s, %s gets the port that the client has used',
+  (host, line, wanted) => expect(rewritten(host, line)).toBe(wanted),
 );
 
 test.each([

@@ -1,4 +1,4 @@
-// Rule 42: rewrites the application's own port in redirects. A client that followed one would bypass the gate.
+// Rule `redirects`: rewrites the application's own port in redirects. A client that followed one would bypass the gate.
 
 import { isLoopback } from '../../../core/transport/address.ts';
 import { type Answer, fieldValue, type Request } from './heads.ts';

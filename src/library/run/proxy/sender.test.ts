@@ -24,20 +24,21 @@ const KEPT = ['X-Forwarded-Proto: https', 'X-Forwarded-Ssl: on', 'CF-Connecting-
 const LISTED = new AddressRanges(['10.0.0.5', '35.191.0.0/16', 'fe80::/10']);
 
 test.each(['127.0.0.1', '::1', '::ffff:10.0.0.5', '35.191.2.3', 'fe80::1%eth0'])(
-  'rule 43: the forwarded headers of %s, which is listed or local, are passed on as they are',
+  'rule trusted-proxies: the forwarded headers of %s, which is listed or local, are passed on as they are',
   address => expect(passed(address, [...CLAIMS, ...KEPT], LISTED)).toEqual([...CLAIMS, ...KEPT]),
 );
 
-test.each(['10.0.0.9', '35.192.0.1', 'fd00::1', 'unknown'])('rule 43: %s is not listed', address =>
-  expect(senderAt(address, LISTED).kind).toBe('stranger'),
+test.each(['10.0.0.9', '35.192.0.1', 'fd00::1', 'unknown'])(
+  'rule trusted-proxies: %s is not listed',
+  address => expect(senderAt(address, LISTED).kind).toBe('stranger'),
 );
 
-test('rule 43: without proxies, loopback keeps its headers', () => {
+test('rule trusted-proxies: without proxies, loopback keeps its headers', () => {
   expect(passed('::ffff:127.0.0.1', CLAIMS)).toEqual(CLAIMS);
 });
 
 test.each(['203.0.113.9', '10.0.0.5', '2001:db8::1', 'unknown'])(
-  'rule 43: without proxies, those of %s are replaced, except for the scheme',
+  'rule trusted-proxies: without proxies, those of %s are replaced, except for the scheme',
   address => {
     const once = passed(address, [...CLAIMS, ...KEPT]);
     expect(once).toEqual([...KEPT, `X-Forwarded-For: ${address}`]);

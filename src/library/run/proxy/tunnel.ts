@@ -1,4 +1,4 @@
-// Rule 40: one connection at a port of --tcp, on its way to the application or to the active launcher.
+// Rule `tcp-gate`: one connection at a port of --tcp, on its way to the application or to the active launcher.
 //
 // A standby asks the active launcher with CONNECT, and sends the client's bytes only after its 200, so until then it can try
 // again. Between launchers, both directions have chunks, and a cut reaches either end as a reset. Otherwise it would look like an

@@ -1,6 +1,6 @@
 // Writes the batches of one epoch. A batch of one part overwrites its pages. A larger one adds rows that count only once its
 // last part moves the pointer, and the rows that they replace are deleted later. Each written row gets its batch, by which the
-// standbys find it (rule 20).
+// standbys find it (rule `ready-copy`).
 //
 // A part is a binary command, or a drafted transaction if it has a change of the roster.
 
@@ -64,7 +64,7 @@ export class PageWriter {
     this.#signal = signal;
   }
 
-  /** Rule 1: commits the election's token. From then on the state refuses the batches of earlier epochs. */
+  /** Rule `epoch-token`: commits the election's token. From then on the state refuses the batches of earlier epochs. */
   static async claim(
     state: RunState,
     { cluster, epoch }: Pick<Pointer, 'cluster' | 'epoch'>,
@@ -150,7 +150,7 @@ export class PageWriter {
       return this.#sender.send(part);
     }
     await this.#fenced((sql, stored) => {
-      // Rule 9: an earlier attempt with an unknown outcome has committed.
+      // Rule `epoch-end`: an earlier attempt with an unknown outcome has committed.
       if (stored.batch === part.batch) return;
       writePart(sql, part);
       if (alongside !== undefined) changeRoster(sql, alongside);

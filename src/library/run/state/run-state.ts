@@ -165,14 +165,14 @@ export class RunState {
   }
 }
 
-/** Rule 29: the error for a launcher that has --dir while the cluster has a single file, or the reverse. */
+/** Rule `data-kind`: the error for a launcher that has --dir while the cluster has a single file, or the reverse. */
 export function otherKindOf(pointer: Pointer, hasDir: boolean): UnusableState | null {
   const refusal = refusalOf(kindOf(pointer), hasDir);
   return refusal === null ? null : new UnusableState(refusal);
 }
 
 /**
- * Rule 29: the reason why RunState.open() would refuse the database of a backup, or null. A restored cluster replaces its
+ * Rule `data-kind`: the reason why RunState.open() would refuse the database of a backup, or null. A restored cluster replaces its
  * predecessor in the backup location, so the refusal must come before the restore.
  */
 export function restoreRefusalOf(db: Database, hasDir: boolean): string | null {

@@ -1,4 +1,4 @@
-// Rules 4 and 5: attaches the launcher to a SQLite file that the running application has opened.
+// Rules `first-batch` and `file-in-use`: attaches the launcher to a SQLite file that the running application has opened.
 
 import * as fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -23,7 +23,7 @@ export interface Running {
   readonly log: Log;
   /** Asks the ready path. */
   probe(): Promise<unknown>;
-  /** Rule 18. */
+  /** Rule `lost-locks`. */
   lostLocks(pid: number, mustRestart: boolean): void;
 }
 

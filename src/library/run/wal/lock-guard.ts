@@ -1,4 +1,4 @@
-// Rule 18: lets the launcher change the WAL index or checkpoint only while the application has its locks.
+// Rule `lost-locks`: lets the launcher change the WAL index or checkpoint only while the application has its locks.
 
 export interface Locks {
   /** A process of the application that uses the index without its locks. */

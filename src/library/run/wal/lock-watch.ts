@@ -1,4 +1,4 @@
-// Rule 7 holds for the application too: a process that closes any descriptor of the WAL index, as when it archives its
+// Rule `read-only-wal` holds for the application too: a process that closes any descriptor of the WAL index, as when it archives its
 // folder, loses all its locks on it. Its own connections still respect each other, but the launcher no longer sees their
 // reads. The sign is the lock that SQLite keeps on one byte for as long as it has the index mapped.
 

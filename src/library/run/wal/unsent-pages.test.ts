@@ -8,7 +8,7 @@ import { MEMORY_BYTES_MAX, UnsentPages } from './unsent-pages.ts';
 const pageSize = 65_536;
 const page = (value: number) => new Uint8Array(pageSize).fill(value);
 
-test('rule 6: a batch has the newest image of each page within the file, from memory or from the disk', async () => {
+test('rule held-read: a batch has the newest image of each page within the file, from memory or from the disk', async () => {
   using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-unsent-'));
   const unsent = new UnsentPages(join(folder.path, 'unsent'));
   for (const number of [1, 2, 3, 4, 5, 6, 9]) unsent.add(number, page(number));

@@ -1,4 +1,4 @@
-// The newest image of each page that was read from the WAL and is in no batch yet. Rule 6: many of them go to a file.
+// The newest image of each page that was read from the WAL and is in no batch yet. Rule `held-read`: many of them go to a file.
 
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';

@@ -39,7 +39,7 @@ test.each([512, 65_536])("it reads SQLite's counts, with pages of %i bytes", pag
   expect([again!.frames, again!.salt === created!.salt]).toEqual([1, false]);
 });
 
-test('rule 7: of two headers it takes the first that is whole, and fails without one', () => {
+test('rule read-only-wal: of two headers it takes the first that is whole, and fails without one', () => {
   const [older, newer] = indexesOf(512, STEPS[0]!, STEPS[2]!) as [Buffer, Buffer];
   const between = Buffer.concat([older.subarray(0, 48), newer.subarray(48)]);
   expect(positionIn(between)).toMatchObject({ frames: 2, isSettled: false });

@@ -1,4 +1,4 @@
-// Reads the header of SQLite's WAL index, the file `-shm` (sqlite.org/walformat.html). Rule 7: it says which frames are
+// Reads the header of SQLite's WAL index, the file `-shm` (sqlite.org/walformat.html). Rule `read-only-wal`: it says which frames are
 // committed. Their checksums do not, because a writer that was killed leaves valid frames which the next one overwrites.
 
 import { readSync } from 'node:fs';

@@ -30,6 +30,6 @@ test.concurrent.each([
   [{ unsentBytes: 65 * MIB }, ['suspend']],
   [{ walBytes: 32 * MIB, loser: 7 }, ['warn']],
   [{ walBytes: 128 * MIB, loser: 7 }, ['restart']],
-])('rules 8 and 18: %j leads to %j', async (state, events) => {
+])('rules wal-limit and lost-locks: %j leads to %j', async (state, events) => {
   expect(await firstRound(state)).toEqual(events);
 });

@@ -1,4 +1,4 @@
-// Moves the launcher's read transaction, and bounds the WAL and the unsent pages (rules 6 and 8).
+// Moves the launcher's read transaction, and bounds the WAL and the unsent pages (rules `held-read` and `wal-limit`).
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { WalReader } from './wal-reader.ts';
@@ -11,7 +11,7 @@ const CHECKPOINT_BYTES = 4 * MIB;
 const CHECKPOINT_MS = 1000;
 /** A writer without pauses always commits during a checkpoint, so beyond this size it is suspended for one. */
 const WAL_BYTES_MAX = 32 * MIB;
-/** Rule 18: only a restart of the application ends the growth of a WAL that must not be checkpointed. */
+/** Rule `lost-locks`: only a restart of the application ends the growth of a WAL that must not be checkpointed. */
 const KEPT_BYTES_MAX = 128 * MIB;
 const UNSENT_BYTES_MAX = 64 * MIB;
 /** A checkpoint helps only if the application is suspended between two transactions. */

@@ -47,7 +47,7 @@ test('a commit counts as a change until a batch has taken it, also once its fram
   }
 });
 
-test("rule 6: the application's checkpoint overwrites no unread frame", async () => {
+test("rule held-read: the application's checkpoint overwrites no unread frame", async () => {
   const { db, reader, take } = await followed();
   await reader.move();
   db.exec(
@@ -56,7 +56,7 @@ test("rule 6: the application's checkpoint overwrites no unread frame", async ()
   expect(await take()).toMatch(/first.*second/s);
 });
 
-test('rule 7: the frames of an open transaction are no change, and its write lock stops no move', async () => {
+test('rule read-only-wal: the frames of an open transaction are no change, and its write lock stops no move', async () => {
   const { path, db, reader, take } = await followed();
   db.exec('PRAGMA cache_size = 2; BEGIN; INSERT INTO t VALUES (zeroblob(200000))');
   await reader.checkpoint();
@@ -68,7 +68,7 @@ test.each<[string, (path: string) => void]>([
   ['deleted or replaced', path => fs.renameSync(`${path}-wal`, `${path}-old`)],
   ['overwritten', path => fs.utimesSync(path, 1000, 1000)],
 ])(
-  'rule 9: it fails once the file is %s, also just after the WAL has begun again',
+  'rule epoch-end: it fails once the file is %s, also just after the WAL has begun again',
   async (text, change) => {
     for (const isTaken of [false, true]) {
       const { path, db, reader, take } = await followed();
@@ -85,7 +85,7 @@ test.each<[string, (path: string) => void]>([
   },
 );
 
-test('rule 18: while a process lacks its locks, commits are read, but nothing is checkpointed', async () => {
+test('rule lost-locks: while a process lacks its locks, commits are read, but nothing is checkpointed', async () => {
   let loser: number | undefined;
   const { db, reader, take } = await followed({
     findLoser: () => loser,
@@ -101,14 +101,14 @@ test('rule 18: while a process lacks its locks, commits are read, but nothing is
   expect([reader.loser, reader.walBytes]).toEqual([undefined, 0]);
 });
 
-test('rule 18: a loss during a move lets no answer pass', async () => {
+test('rule lost-locks: a loss during a move lets no answer pass', async () => {
   const { db, reader } = await followed({ findLoser: () => undefined, findNewLoser: () => 7 });
   db.exec('INSERT INTO t VALUES (1)');
   await expect(reader.move()).rejects.toThrow('may be wrong');
   expect(() => reader.hasChanges).toThrow('may be wrong');
 });
 
-test('rule 25: a batch ends at its mark, and the next one has the rest', async () => {
+test('rule consistent-cut: a batch ends at its mark, and the next one has the rest', async () => {
   const { db, reader, take } = await followed();
   db.exec("INSERT INTO t VALUES ('first')");
   const mark = reader.mark();
@@ -142,7 +142,7 @@ test('it counts the bytes that wait for a batch, and those that keep the WAL fro
 });
 
 test.each([3, 9, 18])(
-  'rule 6: a commit of %i MiB has each of its pages in the batch',
+  'rule held-read: a commit of %i MiB has each of its pages in the batch',
   async mib => {
     const { path, db, reader } = await followed();
     db.exec(`PRAGMA wal_autocheckpoint = 0; INSERT INTO t VALUES (randomblob(${mib * 2 ** 20}))`);
@@ -159,7 +159,7 @@ test.each([3, 9, 18])(
   },
 );
 
-test('rule 9: a WAL that is shorter than its index ends the reader for good', async () => {
+test('rule epoch-end: a WAL that is shorter than its index ends the reader for good', async () => {
   const { path, db, reader, take } = await followed();
   db.exec('INSERT INTO t VALUES (1)');
   fs.truncateSync(`${path}-wal`, 40);
@@ -178,7 +178,7 @@ test('a closed reader has released the file, and reads nothing', async () => {
   ]);
 });
 
-test('rule 4: it switches a file to WAL unless that keeps its mode, and an untouched file has no changes', async () => {
+test('rule first-batch: it switches a file to WAL unless that keeps its mode, and an untouched file has no changes', async () => {
   using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-wal-'));
   const path = join(folder.path, 'data.db');
   const db = new (sqlite().DatabaseSync)(path);

@@ -1,8 +1,8 @@
 // Follows the commits of other processes to a SQLite file in WAL mode.
 //
-// Rule 6: one of two connections always has a read transaction. SQLite does not begin the WAL again while a reader uses it,
+// Rule `held-read`: one of two connections always has a read transaction. SQLite does not begin the WAL again while a reader uses it,
 // and does not checkpoint while a reader ignores it, so no frame is overwritten before it is read.
-// Rule 7: closing any descriptor of these files drops the locks of the whole process. Nothing else in it may open them.
+// Rule `read-only-wal`: closing any descriptor of these files drops the locks of the whole process. Nothing else in it may open them.
 
 import * as fs from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -128,7 +128,7 @@ export class WalReader implements Changes {
     this.#checkedPosition();
   }
 
-  /** Rule 25: fixes the end of the next batch, and returns a string that identifies it. */
+  /** Rule `consistent-cut`: fixes the end of the next batch, and returns a string that identifies it. */
   mark(): string {
     this.#mark = this.#position();
     return `${this.#mark.salt}/${this.#mark.frames}`;
@@ -296,7 +296,7 @@ export class WalReader implements Changes {
     return readPosition(this.#descriptors[2]!);
   }
 
-  /** Rule 9: throws, now and from then on, if the WAL no longer has all changes of the file. */
+  /** Rule `epoch-end`: throws, now and from then on, if the WAL no longer has all changes of the file. */
   #checkedPosition(): WalPosition {
     if (this.#failure !== null) throw this.#failure;
     try {

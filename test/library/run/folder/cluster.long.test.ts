@@ -50,7 +50,7 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
       `fs.renameSync(at('uploads'), at('media')); fs.writeFileSync(at('media/new'), 'new')`,
     );
     const [standby] = cluster.others(first);
-    // Rule 28.
+    // Rule `folder-limits`.
     await until(
       () => fs.existsSync(join(dirOf(standby), 'key')),
       () => standby.log,
@@ -126,7 +126,7 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
       },
     );
 
-  test('rule 29: a cluster with one file refuses --dir, and moves to a folder as "From one file to a folder" says', async () => {
+  test('rule data-kind: a cluster with one file refuses --dir, and moves to a folder as "From one file to a folder" says', async () => {
     const env = { KONTIKI_SECRET: 'a-secret-of-the-tests-with-enough-characters' };
     await using cluster = await Launchers.start(3, () => ({ dataDir: null, env }));
     const source = await cluster.active();
@@ -170,7 +170,7 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     expect(await (await cluster.active()).call('get', 'a')).toBe(1);
   });
 
-  test('rule 29: no application starts on an empty folder beside the launcher of its database', async () => {
+  test('rule data-kind: no application starts on an empty folder beside the launcher of its database', async () => {
     await using cluster = await Launchers.start(1);
     const [member] = cluster.members as [Member];
     await member.call('add', 'a');
@@ -188,7 +188,7 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     expect(await member.call('get', 'a')).toBe(1);
   });
 
-  test('rules 16 and 27: a cluster of one follows a restore by the application, and adopts changes after its stop', async () => {
+  test('rules single-node and named-databases: a cluster of one follows a restore by the application, and adopts changes after its stop', async () => {
     await using cluster = await Launchers.start(1, withDir);
     const [member] = cluster.members as [Member];
     await member.call('add', 'a');
@@ -239,7 +239,7 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     expect([await member.call('get', 'a'), await read(member, 'theme')]).toEqual([13, 'dark']);
   });
 
-  test('rule 24: refuses a database outside the folder unless it is ignored', async () => {
+  test('rule open-files: refuses a database outside the folder unless it is ignored', async () => {
     await using cluster = await Launchers.create(1, member => ({ ...withDir(member), file: null }));
     const [member] = cluster.members as [Member];
     const env = { DB: join(member.folder, 'outside.db') };

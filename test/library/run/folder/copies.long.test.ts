@@ -1,4 +1,4 @@
-// Rules 34 to 37 on a real file system: what enters a successor's folder, and what a launcher keeps beside it.
+// The rules for copies, on a real file system: what enters a successor's folder, and what a launcher keeps beside it.
 
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -28,7 +28,7 @@ function changeTimes(root: string): void {
 }
 
 describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 120_000 }, () => {
-  test('rule 34: ignored files return only while no other node has served, and the newest set is kept', async () => {
+  test('rule exact-folder: ignored files return only while no other node has served, and the newest set is kept', async () => {
     await using world = await serving(2);
     const { one, two } = world;
     await one.restart();
@@ -45,7 +45,7 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     expect(namesIn(join(one.own, 'stale-ignored'))).toEqual(['cache', 'cache/second']);
   });
 
-  test('rule 34: a replacement ends the ignored files, and an adoption does not', async () => {
+  test('rule exact-folder: a replacement ends the ignored files, and an adoption does not', async () => {
     await using world = await serving(1);
     const { one } = world;
     await one.endEpoch();
@@ -61,7 +61,7 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     expect(namesIn(one.path)).toEqual(['page']);
   });
 
-  test('rule 34: the ignored files of a start that has failed do not return', async () => {
+  test('rule exact-folder: the ignored files of a start that has failed do not return', async () => {
     await using world = await serving(1);
     const { one } = world;
     await one.endEpoch();
@@ -74,7 +74,7 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     ]);
   });
 
-  test('rule 35: an idle standby builds its copy again if that was removed', async () => {
+  test('rule rebuilt-copy: an idle standby builds its copy again if that was removed', async () => {
     await using world = await serving(2);
     for (const name of ['ready', 'ready/jobs']) {
       await world.two.check();
@@ -85,7 +85,7 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     }
   });
 
-  test("rule 34: a start script's folder enters once, and the application can delete it", async () => {
+  test("rule exact-folder: a start script's folder enters once, and the application can delete it", async () => {
     await using world = await serving(2);
     const { one, two } = world;
     await one.endEpoch();
@@ -98,7 +98,7 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     expect(namesIn(two.path)).not.toContain('uploads');
   });
 
-  test('rule 34: the placeholder of 0.13, which has no record, is no folder of the user', async () => {
+  test('rule exact-folder: the placeholder of 0.13, which has no record, is no folder of the user', async () => {
     await using world = await serving(2);
     const { one, two } = world;
     await one.endEpoch();
@@ -109,7 +109,7 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
   });
 
   // These bytes are a stored format.
-  test("rule 34: the record of 0.14 names a placeholder whatever its mode, and the time of an epoch's beginning", async () => {
+  test("rule exact-folder: the record of 0.14 names a placeholder whatever its mode, and the time of an epoch's beginning", async () => {
     await using world = await serving(2);
     const { one, two } = world;
     await one.endEpoch();
@@ -124,7 +124,7 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     expect(textAt(two.own, 'batch')).toBe('0000000000000002s');
   });
 
-  test('rule 35: a copy that fails is built again, and only the last such copy is kept', async () => {
+  test('rule rebuilt-copy: a copy that fails is built again, and only the last such copy is kept', async () => {
     await using world = await serving(2);
     const { one, two, gate } = world;
     for (const text of ['first', 'second']) {
@@ -139,7 +139,7 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     expect(kept).toEqual(['first']);
   });
 
-  test('rule 35: a copy and an export hold paths of any length, up to the deepest that is replicated', async () => {
+  test('rule rebuilt-copy: a copy and an export hold paths of any length, up to the deepest that is replicated', async () => {
     await using world = await serving(2);
     const { one, two, gate } = world;
     const nest = (name: string, from: number, to: number) => {
@@ -169,7 +169,7 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     }
   });
 
-  test('rule 36: a cluster of one keeps its previous data only if the adoption would lose a byte', async () => {
+  test('rule compare-first: a cluster of one keeps its previous data only if the adoption would lose a byte', async () => {
     await using world = await serving(1);
     const { one } = world;
     const copiesAfter = async (change: () => void) => {
@@ -200,7 +200,7 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
       ['found', 'found'],
       root => [save(root, { 'jobs/1': 'two' }), fs.utimesSync(join(root, 'jobs/1'), OLD, OLD)],
     ],
-  ])('rule 36: two crashes with %s leave %j', async (_, copies, change) => {
+  ])('rule compare-first: two crashes with %s leave %j', async (_, copies, change) => {
     await using world = await serving(2);
     const { one, two } = world;
     for (let gate = world.gate, crashes = 0; crashes < 2; crashes++) {
@@ -223,22 +223,25 @@ describe.runIf(process.platform === 'linux')("a launcher's copies", { timeout: 1
     expect(names).toEqual(copies);
   });
 
-  test.each([1, 2])('rule 37: with %i members, no kill deletes the last writes', async size => {
-    await using world = await serving(size);
-    const { one } = world;
-    await one.endEpoch();
-    await pause(20);
-    save(one.path, { page: 'saved' });
-    one.folder.markAhead();
-    one.age();
-    changeTimes(one.path);
-    await (await one.restart()).serve();
-    expect(one.ownNames(/^found-\d/).map(name => textAt(one.own, `${name}/page`))).toEqual([
-      'saved',
-    ]);
-  });
+  test.each([1, 2])(
+    'rule last-batch: with %i members, no kill deletes the last writes',
+    async size => {
+      await using world = await serving(size);
+      const { one } = world;
+      await one.endEpoch();
+      await pause(20);
+      save(one.path, { page: 'saved' });
+      one.folder.markAhead();
+      one.age();
+      changeTimes(one.path);
+      await (await one.restart()).serve();
+      expect(one.ownNames(/^found-\d/).map(name => textAt(one.own, `${name}/page`))).toEqual([
+        'saved',
+      ]);
+    },
+  );
 
-  test('rule 37: a cluster of one adopts the last writes, without a copy', async () => {
+  test('rule last-batch: a cluster of one adopts the last writes, without a copy', async () => {
     await using world = await serving(1);
     const { one } = world;
     await one.endEpoch();

@@ -1,4 +1,4 @@
-// Rules 22 to 27: writers in other processes change a folder and its databases, while the real reader, gate, state and copy
+// The rules for cuts: writers in other processes change a folder and its databases, while the real reader, gate, state and copy
 // replicate it. Each batch must be a state that the folder has had, and an answer must follow the steps before it.
 
 import { spawn, spawnSync } from 'node:child_process';
@@ -302,7 +302,7 @@ describe.runIf(process.platform === 'linux')(
         expect(await verdictOf({ seed: 100, hasEvents: false, floods: 0 })).toBe('right');
       });
 
-    test('come too late unless the gate reads the events (rule 22)', async () => {
+    test('come too late unless the gate reads the events (rule own-watcher)', async () => {
       const { get } = Object.getOwnPropertyDescriptor(FolderReader.prototype, 'hasChanges')!;
       using _ = vi.spyOn(FolderReader.prototype, 'hasChanges', 'get').mockImplementation(function (
         this: FolderReader,
@@ -313,7 +313,7 @@ describe.runIf(process.platform === 'linux')(
       expect(await firstFault({ floods: 0 })).toBe('an answer has overtaken its change');
     });
 
-    test('lack files unless a renamed folder is listed again (rule 22)', async () => {
+    test('lack files unless a renamed folder is listed again (rule own-watcher)', async () => {
       const { takeDirty } = Watcher.prototype;
       using _ = vi.spyOn(Watcher.prototype, 'takeDirty').mockImplementation(function (
         this: Watcher,
@@ -324,7 +324,7 @@ describe.runIf(process.platform === 'linux')(
       expect(await firstFault({ floods: 0 })).not.toBe('right');
     });
 
-    test('lack changes unless an overflow leads to a scan (rule 23)', async () => {
+    test('lack changes unless an overflow leads to a scan (rule rescan)', async () => {
       const { read } = Watcher.prototype;
       using _ = vi.spyOn(Watcher.prototype, 'read').mockImplementation(function (this: Watcher) {
         const { isBlind } = this;
@@ -334,12 +334,12 @@ describe.runIf(process.platform === 'linux')(
       expect(await firstFault({ floods: 1 })).not.toBe('right');
     });
 
-    test('lack stores unless the open files are checked (rule 24)', async () => {
+    test('lack stores unless the open files are checked (rule open-files)', async () => {
       using _ = vi.spyOn(OpenFiles.prototype, 'add').mockReturnValue();
       expect(await firstFault({ floods: 0 })).not.toBe('right');
     });
 
-    test('lack stores unless the pages are written back (rule 24)', async ({ skip }) => {
+    test('lack stores unless the pages are written back (rule open-files)', async ({ skip }) => {
       if (!testFileSystem(testDirectory())!.showsStores) skip();
       const { protect } = OpenFiles.prototype;
       await using other = await fs.promises.open(import.meta.filename);
@@ -353,7 +353,7 @@ describe.runIf(process.platform === 'linux')(
       expect(await firstFault({ floods: 0 })).not.toBe('right');
     });
 
-    test('are states that it never had after a single reading (rule 25)', async () => {
+    test('are states that it never had after a single reading (rule consistent-cut)', async () => {
       const { read } = Watcher.prototype;
       const { markChanged } = OpenFiles.prototype;
       // The reader learns of no event from the start of its reading on.

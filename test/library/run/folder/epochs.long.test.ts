@@ -1,4 +1,4 @@
-// Rules 20 and 28: two launchers' folders take turns on one real node, against a model of the folder. Starts fail, launchers
+// Rules `ready-copy` and `folder-limits`: two launchers' folders take turns on one real node, against a model of the folder. Starts fail, launchers
 // restart, and the standby's copy falls behind or is disturbed.
 
 import { spawn, spawnSync } from 'node:child_process';
@@ -155,7 +155,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(folders[0].costliestPaths()[0]).toMatchObject({ path: 'new/log', batches: 6 });
   });
 
-  test('rule 26: zeros and holes get no rows, and take no room in a copy or an export', async () => {
+  test('rule whole-comparison: zeros and holes get no rows, and take no room in a copy or an export', async () => {
     const { folders, start, current, rows } = await world();
     const [one, two] = folders;
     const gate = await (await start(one)).serve();
@@ -184,7 +184,9 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     }
   });
 
-  test('rule 26: a preallocated file is not read beyond its data', async ({ skip }) => {
+  test('rule whole-comparison: a preallocated file is not read beyond its data', async ({
+    skip,
+  }) => {
     const { folders, start } = await world();
     const path = join(folders[0].path, 'block');
     const gate = await (await start(folders[0])).serve();
@@ -198,7 +200,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
   });
 
   test.each([0, 1, 2])(
-    'rule 26: a standby that misses batches has zeros wherever the file has them: seed %i',
+    'rule whole-comparison: a standby that misses batches has zeros wherever the file has them: seed %i',
     async seed => {
       const dice = new Dice(seed);
       const { folders, start, current } = await world();
@@ -230,7 +232,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     },
   );
 
-  test('rule 26: zeros keep their rows until the cluster has finished its upgrade', async () => {
+  test('rule whole-comparison: zeros keep their rows until the cluster has finished its upgrade', async () => {
     using _ = vi.spyOn(RunState.prototype, 'clusterFormat', 'get').mockReturnValue(13);
     const { folders, start, rows } = await world();
     const gate = await (await start(folders[0])).serve();
@@ -297,7 +299,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(fs.readFileSync(`${dir}.kontiki/ignored-1/uploads/a`, 'utf8')).toBe('a');
   });
 
-  test('rule 30: the last batch has a write for which there was no event', async () => {
+  test('rule audit: the last batch has a write for which there was no event', async () => {
     const { folder, folders, start, current } = await world();
     const run = await start(folders[0]);
     fs.writeFileSync(join(folders[0].path, 'file'), 'old');
@@ -308,7 +310,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(fs.readFileSync(join(await folders[1].keep(current()), 'file'), 'utf8')).toBe('new');
   });
 
-  test('rule 30: the verdict names a file that has changed without an event, which is checked from then on', async () => {
+  test('rule audit: the verdict names a file that has changed without an event, which is checked from then on', async () => {
     const { folder, folders, start, current } = await world();
     const { path, problems } = folders[0];
     const run = await start(folders[0]);
@@ -333,7 +335,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(fs.readFileSync(join(await folders[1].keep(current()), 'file'), 'utf8')).toBe('newest');
   });
 
-  test('rule 30: the verdict names a file with a hole that an appending descriptor has punched', async () => {
+  test('rule audit: the verdict names a file with a hole that an appending descriptor has punched', async () => {
     const { folders, start, current } = await world();
     const { path, problems } = folders[0];
     const gate = await (await start(folders[0])).serve();
@@ -366,7 +368,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(await isWhole()).toBe(true);
   });
 
-  test('rule 24: a file that is open with O_DIRECT is compared for each answer while AIO is in use', async ({
+  test('rule open-files: a file that is open with O_DIRECT is compared for each answer while AIO is in use', async ({
     skip,
   }) => {
     const { folders, start } = await world();
@@ -394,7 +396,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(await comparedForAnswer()).toEqual([]);
   });
 
-  test('rule 30: the audit lists the folders too', async () => {
+  test('rule audit: the audit lists the folders too', async () => {
     const { folders, start, current } = await world();
     const run = await start(folders[0]);
     fs.writeFileSync(join(folders[0].path, 'gone'), '');
@@ -409,7 +411,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(folders[0].problems.all.map(({ name }) => name)).toContain('WRITE_UNREPORTED');
   });
 
-  test('rule 24: stores into the lock tables of SQLite and LMDB cause no batch, unlike writes and other stores', async () => {
+  test('rule open-files: stores into the lock tables of SQLite and LMDB cause no batch, unlike writes and other stores', async () => {
     const { folders, start, current } = await world();
     const at = (name: string) => join(folders[0].path, name);
     const run = await start(folders[0]);
@@ -436,7 +438,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
       expect(await causesBatch(storeInto(name))).toBe(true);
   });
 
-  test('rule 24: a file that was only read leaves the open files without a comparison', async ({
+  test('rule open-files: a file that was only read leaves the open files without a comparison', async ({
     skip,
   }) => {
     const { folders, start } = await world();
@@ -461,7 +463,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(compared).not.toHaveBeenCalled();
   });
 
-  test('rule 24: the verdict says when each answer waits for a long comparison', async () => {
+  test('rule open-files: the verdict says when each answer waits for a long comparison', async () => {
     const { folders, start } = await world(undefined, '/dev/shm');
     const { path, problems } = folders[0];
     const gate = await (await start(folders[0])).serve();
@@ -476,7 +478,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     await expect.poll(names, { timeout: 30_000 }).not.toContain('FOLDER_CHECK_SLOW');
   });
 
-  test('rule 27: the launcher keeps its locks on a database that it had checked as an open file', async () => {
+  test('rule named-databases: the launcher keeps its locks on a database that it had checked as an open file', async () => {
     const { folders, start } = await world([], undefined, ['a.db', 'b.db']);
     const { path } = folders[0];
     const processes: number[] = [];
@@ -507,7 +509,7 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
     expect(['a.db', 'a.db-shm'].map(hasLockOn)).toEqual([true, true]);
   });
 
-  test('rule 26: an uploaded WAL keeps all its bytes, and one that SQLite uses is read in part', async () => {
+  test('rule whole-comparison: an uploaded WAL keeps all its bytes, and one that SQLite uses is read in part', async () => {
     const { folders, start, current } = await world();
     const { path } = folders[0];
     const gate = await (await start(folders[0])).serve();

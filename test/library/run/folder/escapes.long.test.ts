@@ -1,4 +1,4 @@
-// Rules 27 and 31 to 33: set-ups in which a failover would lose data although the folder is replicated.
+// Set-ups in which a failover would lose data although the folder is replicated.
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ async function expectProblems(member: Member, ...names: string[]): Promise<void>
 }
 
 describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180_000 }, () => {
-  test('rule 27: switches none of several databases to WAL, and follows one that the application switches', async () => {
+  test('rule named-databases: switches none of several databases to WAL, and follows one that the application switches', async () => {
     await using cluster = await Launchers.create(1, withDir);
     const [member] = cluster.members as [Member];
     const bank = join(dirOf(member), 'bank.db');
@@ -51,7 +51,7 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     expect([await member.call('get', 'a'), await state()]).toEqual([7, ['delete', 'delete', 4]]);
   });
 
-  test('rules 31 to 33: a first start is refused for a link or a stored path, which later are problems', async () => {
+  test('a first start is refused for a link or a stored path, which later are problems', async () => {
     await using cluster = await Launchers.create(2, member => ({
       ...withDir(member),
       file: null,

@@ -1,4 +1,4 @@
-// Rules 34 to 36: a launcher is killed at one of its calls to the file system, or that call fails once. A start script then
+// The rules for copies: a launcher is killed at one of its calls to the file system, or that call fails once. A start script then
 // changes the modes and makes a folder. Afterwards each node serves exactly the model's folder, also after the application has
 // deleted all that it had. The proof tries every call, and CI a seeded sample.
 

@@ -37,7 +37,7 @@ export class LeaseGrants {
   }
 
   /**
-   * Rule 2. The follower also needs the entries that only wait for other holders. Otherwise one that asks often and
+   * Rule `current-holder`. The follower also needs the entries that only wait for other holders. Otherwise one that asks often and
    * acknowledges nothing could delay a commit without end.
    */
   grant(follower: NodeId, now: number): boolean {
@@ -49,7 +49,7 @@ export class LeaseGrants {
     return true;
   }
 
-  /** Rules 3 and 4. */
+  /** Rules `held-commit` and `new-leader-wait`. */
   limit(quorumIndex: LogIndex, now: number): Limit {
     this.#quorumIndex = quorumIndex;
     if (now < this.#earlierLeasesEnd) return { index: 0, until: this.#earlierLeasesEnd };

@@ -3,14 +3,14 @@
 // The problem: a linearizable read costs a round trip, although the node nearly always has the rows. A page of ten queries
 // pays ten. With a lease, a node knows for a short time that nothing is committed beyond an index of its own.
 //
-//   1. A node counts its lease from before it asks for a read index, and on both of its clocks. It uses 90 % of LEASE_MS.
-//   2. The leader grants a lease with a confirmed read index, and only to a member that has all committed entries.
-//   3. For LEASE_MS from then, it commits nothing that this member has not acknowledged.
-//   4. A new leader commits nothing for LEASE_MS after its election, unless it is the only member.
-//   5. A holder publishes its last index before it acknowledges an entry. A leader publishes its commit index before it
-//      announces a commit. A read is local if the node has applied the published index.
+// - `early-start`: A node counts its lease from before it asks for a read index, and on both of its clocks. It uses 90 % of LEASE_MS.
+// - `current-holder`: The leader grants a lease with a confirmed read index, and only to a member that has all committed entries.
+// - `held-commit`: For LEASE_MS from then, it commits nothing that this member has not acknowledged.
+// - `new-leader-wait`: A new leader commits nothing for LEASE_MS after its election, unless it is the only member.
+// - `publish-first`: A holder publishes its last index before it acknowledges an entry. A leader publishes its commit index before it
+//   announces a commit. A read is local if the node has applied the published index.
 //
-// Why it is safe: by rules 2, 3 and 5, the published index covers each commit of the lease's term and of earlier terms. A
+// Why it is safe: by rules `current-holder`, `held-commit` and `publish-first`, the published index covers each commit of the lease's term and of earlier terms. A
 // confirmed read index shows that a quorum was still in that term after the lease began (§6.4). Any later leader needs a vote
 // from that quorum, so it is elected after the lease began, and its wait ends after the lease. That includes a leader that
 // has restarted and forgotten its grants, and the target of a transfer. Votes carry no promise, and nothing is stored.
@@ -18,7 +18,7 @@
 // A removed holder acknowledges nothing, so its removal waits for the end of its lease. No lease is granted during a membership
 // change, and a leader drops its own when it steps down. So nobody else has a lease once a node is the only member.
 //
-// Rule 4 holds in every format and with every setting, because a new leader knows neither what its predecessor has granted,
+// Rule `new-leader-wait` holds in every format and with every setting, because a new leader knows neither what its predecessor has granted,
 // nor whether the entry with format 14 is committed. Leases begin only with that format, when no member can run 0.13.
 //
 // The core meets all this as one call, `commitLimit`. A commit that comes later than Raft allows is always safe, so a wrong
@@ -33,7 +33,7 @@ import { LEASE_MS, type LeaseCell, type LeaseEnd, NO_LEASE } from './lease-cell.
 import { LeaseDemand } from './lease-demand.ts';
 import { LeaseGrants } from './lease-grants.ts';
 
-/** The first cluster format in which every member obeys rule 4. */
+/** The first cluster format in which every member obeys rule `new-leader-wait`. */
 const LEASES_FORMAT = 14;
 const RENEW_MS = LEASE_MS / 2;
 
@@ -105,7 +105,7 @@ export class ReadLeases {
     this.#expiry?.cancel();
   }
 
-  /** Rule 1. Call it before the core gets the request. */
+  /** Rule `early-start`. Call it before the core gets the request. */
   asking(read: number): void {
     if (!this.#isOn) return;
     const { clock } = this.#host;
@@ -136,13 +136,13 @@ export class ReadLeases {
       this.#demand.recordRoundTrip(this.#host.clock.now() - request.askedAt);
       if (request.isOfLeader) this.#granted = request;
     }
-    // The wait of rule 4 begins with the term's first Ready, so that it overlaps the replication of the first entry.
+    // The wait of rule `new-leader-wait` begins with the term's first Ready, so that it overlaps the replication of the first entry.
     if (this.#host.core().isLeader) this.#grantsOfTerm();
     this.publish();
     return messages.some(isOfRead) ? messages.map(this.#withLease) : messages;
   }
 
-  /** Rule 5. Also call it when serves() may have changed. */
+  /** Rule `publish-first`. Also call it when serves() may have changed. */
   publish(): void {
     const { currentTerm, isLeader, leaseView } = this.#host.core();
     if (this.#granted?.term !== currentTerm || this.#granted.isOfLeader !== isLeader)

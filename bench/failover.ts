@@ -131,7 +131,9 @@ async function measureBehindProxies({ size, hasTls }: Setup) {
   const tls = hasTls && { tls: certificatesIn(testbed.directory) };
   const start = (i: number) =>
     testbed.startWorker('./failover.mjs', {
-      ...{ id: i + 1, peers, dataDir: join(testbed.directory, `${i}`) },
+      id: i + 1,
+      peers,
+      dataDir: join(testbed.directory, `${i}`),
       link: { listen: listens[i], ...tls },
     });
   const workers = await Promise.all(listens.map((_, i) => start(i)));

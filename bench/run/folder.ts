@@ -97,7 +97,8 @@ async function measureUploads(port: number): Promise<void> {
       `Uploads of ${bytes / 1000} kB by ${clients} at once: ${rate.toFixed(0)} a second, ${((rate * bytes) / 1e6).toFixed(1)} MB/s.`,
     );
   }
-  const [body, waits] = [randomBytes(1e8), [] as number[]];
+  const body = randomBytes(1e8);
+  const waits: number[] = [];
   const from = performance.now();
   let tookMs = 0;
   const upload = request(port, '/upload', body).finally(() => (tookMs = performance.now() - from));

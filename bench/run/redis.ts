@@ -87,7 +87,9 @@ export async function compareRedis(rounds: number, turnMs: number): Promise<void
     one => `--${one}`,
   );
   await using cluster: Launchers = await Launchers.create(3, member => ({
-    ...{ dir: dirOf(member), file: null, ready: `${own}` },
+    dir: dirOf(member),
+    file: null,
+    ready: `${own}`,
     command: ['sh', '-c', `exec redis-server --dir "$DATA" ${flags.join(' ')}`],
     flags: ['--tcp', `${ports[cluster.members.indexOf(member)]}:${own}`],
   }));

@@ -50,7 +50,8 @@ export async function equalOperations(lab: ServiceLab): Promise<void> {
 
 /** Two clients send equal appends with equal requestIds, to a deposed leader and to its successor. */
 async function replaceByEqualAppend(lab: ServiceLab): Promise<void> {
-  const [one, other] = [await informedClient(lab), await informedClient(lab)];
+  const one = await informedClient(lab);
+  const other = await informedClient(lab);
   const filler = await informedClient(lab);
   const leader = await lab.leader();
   const append: Script = client => client.append('list', 'same;');

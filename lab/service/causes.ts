@@ -102,7 +102,8 @@ function reusedIds(trace: Trace, operation: ClientOperation): Cause | null {
 function duplicate(trace: Trace, write: ClientOperation, reader: number | undefined): Cause | null {
   const indexes = trace.indexesOf(write);
   if (indexes.length < 2) return null;
-  const [first, last] = [indexes[0]!, indexes.at(-1)!];
+  const first = indexes[0]!;
+  const last = indexes.at(-1)!;
   const details = { ...named(write), first, last };
   const others = trace.attempts.filter(
     ({ operation, entries, sentMs }) =>

@@ -53,7 +53,11 @@ export class StudentServer implements Server {
     if (state === null) return null;
     const { role, currentTerm: term, votedFor, commitIndex, lastApplied } = state;
     return {
-      ...{ role, term, votedFor, commitIndex, lastApplied },
+      role,
+      term,
+      votedFor,
+      commitIndex,
+      lastApplied,
       snapshotIndex: state.lastIncludedIndex,
       lastIndex: lastOf(state).index,
       entryAt: index => entryAt(state, index)!,

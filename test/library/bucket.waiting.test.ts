@@ -242,7 +242,8 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
 
   test('a node that restarts with a wrong key works, but is not ready, and says why', async () => {
     const { store, bucket } = await fresh();
-    const [dataDir, port] = [testDirectory(), await freePorts(1)];
+    const dataDir = testDirectory();
+    const port = await freePorts(1);
     const address = `127.0.0.1:${port}`;
     const start = async (given: { store: typeof store }) => {
       const quiet = { handleSignals: false, logger: {} };

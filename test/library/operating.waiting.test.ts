@@ -224,7 +224,8 @@ describe('nodes with disks', { timeout: 180_000 }, () => {
 
   test('refuse a new directory in the output of a build, and open one that has data', async () => {
     const service = await Service.of(1);
-    const [outside, inside] = [join(service.directory, 'moved'), join(service.directory, '.next')];
+    const outside = join(service.directory, 'moved');
+    const inside = join(service.directory, '.next');
     const inBuild = joinCluster({ name: 'built', dataDir: inside, oneMachine: true });
     await expect(inBuild).rejects.toThrow('the next build may delete');
     const options = { name: 'built', oneMachine: true, logger: {} };

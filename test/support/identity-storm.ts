@@ -154,7 +154,9 @@ class Storm {
     await this.#cluster.close();
     const { diary } = this;
     return {
-      ...{ diary, value, clusters },
+      diary,
+      value,
+      clusters,
       acknowledged: this.#acknowledged,
       attempted: this.#attempted,
     };

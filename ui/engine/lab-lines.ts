@@ -72,7 +72,13 @@ function seenOf(read: LabLine, line: number): Seen {
     return { index: log.from + i, term: of, kind: 'command', text: command } as const;
   });
   return {
-    ...{ line, text, at, role, term, commit, applied },
+    line,
+    text,
+    at,
+    role,
+    term,
+    commit,
+    applied,
     server: `S${read.server}`,
     vote: vote === undefined ? null : vote === null ? '' : `S${vote}`,
     log: log === undefined ? null : { from: log.from, cells: cells! },

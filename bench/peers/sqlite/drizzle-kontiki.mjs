@@ -17,7 +17,10 @@ export async function open({ id, peers, directory, importFrom, library = THIS_BU
   // Resets the peak of memory, which loading Drizzle has set.
   writeFileSync('/proc/self/clear_refs', '5');
   const node = await createNode({
-    ...{ id, peers, storage: fileStorage(directory), transport: tcpTransport() },
+    id,
+    peers,
+    storage: fileStorage(directory),
+    transport: tcpTransport(),
     machine: sqliteDatabase({ importFrom }),
   });
   const db = drizzle({ client: libsqlClient(node) });

@@ -11,7 +11,11 @@ const FILE_BYTES = 50_000;
 export async function open({ id, peers, directory }) {
   const store = (db, { text }) => void db.prepare('INSERT INTO files VALUES (?)').run(text);
   const node = await createNode({
-    ...{ id, peers, rejoin: true, storage: fileStorage(directory), transport: tcpTransport() },
+    id,
+    peers,
+    rejoin: true,
+    storage: fileStorage(directory),
+    transport: tcpTransport(),
     machine: sqliteMachine({ migrations: [SCHEMA], commands: { transfer, store } }),
   });
   const send = command => node.propose({ type: 'transfer', ...command });

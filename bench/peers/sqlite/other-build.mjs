@@ -7,7 +7,11 @@ export async function open({ id, peers, directory, library, sqlite }) {
   const machine = sqlite ? await bank(sqlite) : counter();
   const slicesMs = timeSlices(machine[Symbol.for('kontiki.scanner')]);
   const node = await createNode({
-    ...{ id, peers, machine, storage: fileStorage(directory), transport: tcpTransport() },
+    id,
+    peers,
+    machine,
+    storage: fileStorage(directory),
+    transport: tcpTransport(),
   });
   return {
     ready: () => node.ready,

@@ -7,11 +7,13 @@ const settings = (flags: Partial<DataFlags>, env = {}) =>
 
 test('variables give lists as people type them, and flags come first', () => {
   const env = {
-    ...{ KONTIKI_DIR: '"data" ', KONTIKI_FILE: 'data/a.db, data/b.db,' },
+    KONTIKI_DIR: '"data" ',
+    KONTIKI_FILE: 'data/a.db, data/b.db,',
     KONTIKI_IGNORE: "logs,'**/*.{log,tmp}'\ncache",
   };
   expect(settings({}, env)).toEqual({
-    ...{ dir: 'data', files: ['data/a.db', 'data/b.db'] },
+    dir: 'data',
+    files: ['data/a.db', 'data/b.db'],
     ignored: ['logs', '**/*.{log,tmp}', 'cache'],
     allowsStoredPath: false,
   });

@@ -24,7 +24,8 @@ export function dataSettingsOf(flags: DataFlags, env: Environment): DataSettings
   const list = (given: readonly string[] | undefined, name: string): readonly string[] =>
     given ?? (variable(name) ?? '').split(SEPARATOR).map(plainValue).filter(Boolean);
   const dir = flags.dir ?? variable('KONTIKI_DIR');
-  const [files, ignored] = [list(flags.file, 'KONTIKI_FILE'), list(flags.ignore, 'KONTIKI_IGNORE')];
+  const files = list(flags.file, 'KONTIKI_FILE');
+  const ignored = list(flags.ignore, 'KONTIKI_IGNORE');
   if (dir !== undefined) checkExpanded('--dir', dir);
   for (const file of files) checkExpanded('--file', file);
   for (const pattern of ignored) checkExpanded('--ignore', pattern);

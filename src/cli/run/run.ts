@@ -95,9 +95,12 @@ export function settingsOf(
   const dataDir = flags.dataDir ?? variable(env, 'KONTIKI_DATA_DIR');
   if (dataDir !== undefined) checkExpandedOrFound('--data-dir', dataDir);
   return {
-    ...{ data: dataSettingsOf(flags, env), ready: flags.ready, sqlToken },
+    data: dataSettingsOf(flags, env),
+    ready: flags.ready,
+    sqlToken,
     ...portSettingsOf(flags, env),
-    ...{ startMs: flags.startTimeout, stopMs: flags.stopTimeout },
+    startMs: flags.startTimeout,
+    stopMs: flags.stopTimeout,
     name: variable(env, 'KONTIKI_NAME') ?? NAME,
     dataDir,
     release: flags.release ?? wholeValue(env['KONTIKI_RELEASE'] ?? ''),

@@ -5,7 +5,8 @@ import { ShortLivedSet } from './short-lived-set.ts';
 
 test('it has the members of a Set, in their order, through many copies', () => {
   const random = seededRandom(1);
-  const [set, model] = [new ShortLivedSet<number>(), new Set<number>()];
+  const set = new ShortLivedSet<number>();
+  const model = new Set<number>();
   for (let step = 1; step <= 5000; step++) {
     const member = Math.floor(20 * random());
     if (step % 2000 === 0) for (const one of [set, model]) one.clear();

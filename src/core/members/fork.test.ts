@@ -46,7 +46,9 @@ test('a member of the predecessor of a recovered cluster has not diverged', () =
 
 const NOTHING: Evidence = { committed: [], marks: [], books: [], end: at(0, 0) };
 const part = (end: LogId | null, ...marks: Mark[]): Evidence => ({
-  ...{ committed: [], marks, books: [bookOf(7)] },
+  committed: [],
+  marks,
+  books: [bookOf(7)],
   ...(end && { end }),
 });
 const SOUND = part(at(15, 3), mark(10, 3));

@@ -66,7 +66,9 @@ test('a backup from the future stays after the earlier states of its cluster', (
     position,
     time,
   });
-  const [first, future, last] = [at(1, 1), at(2, 1e9), at(3, 3)];
+  const first = at(1, 1);
+  const future = at(2, 1e9);
+  const last = at(3, 3);
   expect(misdatedFirst([first, last, future], 1000)).toEqual([first, future, last]);
 });
 

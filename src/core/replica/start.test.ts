@@ -14,7 +14,10 @@ function directory() {
   const storage = fileStorage(dir);
   const start = (clusterId: number, freeBytes = 1e9) =>
     startMember({
-      ...{ clock: systemClock, random: Math.random, log() {}, autoRepair: false },
+      clock: systemClock,
+      random: Math.random,
+      log() {},
+      autoRepair: false,
       openStore: () =>
         storage.open({ clusterId, nodeId: 1, birth: clusterId }, { trailingEntries: 0, log() {} }),
       configuredIds: () => ({ clusterId, nodeId: 1 }),

@@ -44,7 +44,8 @@ test.each([0, 1, 4096, 4097, 300_000])('a key of %i bytes has a character for ea
 
 test('records keep their content while later ones are written', () => {
   const dice = new Dice(2);
-  const [writer, reader] = [new RecordWriter(), new RecordReader()];
+  const writer = new RecordWriter();
+  const reader = new RecordReader();
   const records = Array.from({ length: 500 }, () => {
     const number = 2 ** dice.between(0, 47) - dice.between(0, 1);
     const tail = bytesOf(dice, dice.pick([0, 31, 32, 33, 1010, 1011]));

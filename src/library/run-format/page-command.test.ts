@@ -31,7 +31,8 @@ test('a command has the effect of its part, with any rows, whenever they are sto
       using direct = pageTables();
       using drafted = pageTables();
       const stored = new Map<number, Uint8Array>();
-      let [batch, isStaged] = [1, false];
+      let batch = 1;
+      let isStaged = false;
       const commands = new PageCommands(direct);
       for (const [i, { isLast, isTidy, holds, onlyPatches, ...drawn }] of all.entries()) {
         isStaged ||= !isLast;

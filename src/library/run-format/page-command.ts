@@ -81,7 +81,8 @@ export class PageCommands {
   apply(command: Uint8Array): number {
     const sql = this.#sql;
     const reader = new ByteReader(command);
-    const [epoch, sequence] = [reader.varint(), reader.varint()];
+    const epoch = reader.varint();
+    const sequence = reader.varint();
     const stored = this.#held ?? sql.all<Position>(READ_POSITION)[0]!;
     if (epoch !== stored.epoch) return PageReply.deposed;
     if (sequence > stored.sequence + 1) return PageReply.early;
@@ -105,7 +106,8 @@ export class PageCommands {
   }
 
   store(): void {
-    const [sql, held] = [this.#sql, this.#held];
+    const sql = this.#sql;
+    const held = this.#held;
     if (held === null) return;
     for (const [number, { batch, bytes }] of this.#rows)
       writePart(sql, { batch, pages: [[number, bytes]], isStaged: false, end: null });
@@ -121,13 +123,15 @@ function readPart(
   storedBytesOf: (number: number) => Uint8Array | undefined,
 ): StoredPart {
   const next = () => reader.varint();
-  const [batch, flags] = [next(), next()];
+  const batch = next();
+  const flags = next();
   const end =
     flags & LAST ? { format: next(), pageSize: next(), pageCount: next(), untidy: next() } : null;
   const pages: Page[] = [];
   while (reader.remaining > 0) {
     const rowFlags = reader.u8();
-    const [number, length] = [rowFlags & NEGATIVE ? -next() : next(), next()];
+    const number = rowFlags & NEGATIVE ? -next() : next();
+    const length = next();
     if (rowFlags & PATCH) {
       const stored = storedBytesOf(number);
       if (stored === undefined) throw new Error(`the row ${number} of a patch is missing`);
@@ -139,7 +143,8 @@ function readPart(
 
 function writePatch(stored: Uint8Array, bytes: Uint8Array): void {
   const words = Math.floor(Math.min(stored.length, bytes.length) / WORD_BYTES);
-  const [before, after] = [wordsOf(stored, words), wordsOf(bytes, words)];
+  const before = wordsOf(stored, words);
+  const after = wordsOf(bytes, words);
   let done = 0;
   const writeRun = (from: number, to: number): void => {
     writer.varint(to - from);

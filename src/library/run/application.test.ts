@@ -28,7 +28,8 @@ async function started(script: string) {
   const OUT = join(folder.path, 'out');
   fs.writeFileSync(OUT, '');
   const application = await LocalApplication.start({
-    ...{ data, log },
+    data,
+    log,
     command: ['sh', '-c', script],
     env: { PATH: process.env['PATH'], HOST: '0.0.0.0', PORT: '80', DB: file.path, OUT },
     ready: { path: '/', headers: {} },

@@ -108,7 +108,8 @@ export class LocalApplication implements Application {
   async attach(stored: StoredPages, signal: AbortSignal, context: StartContext): Promise<Changes> {
     await this.ports.check(this.#parts.ready);
     const running = { group: this.#group, signal, log: this.#parts.log };
-    const [probe, lostLocks] = [() => this.probe(), this.#lostLocks.bind(this)];
+    const probe = () => this.probe();
+    const lostLocks = this.#lostLocks.bind(this);
     return this.#attachment.attach({ ...running, probe, lostLocks }, stored, context);
   }
 

@@ -9,7 +9,8 @@ vi.mock('node:os', { spy: true });
 
 test('the private secret stays out of a home that is in --dir, also behind a link', () => {
   using root = fs.mkdtempDisposableSync(join(os.tmpdir(), 'kontiki-home-'));
-  const [dir, homedir] = [join(root.path, 'data'), join(root.path, 'home')];
+  const dir = join(root.path, 'data');
+  const homedir = join(root.path, 'home');
   fs.mkdirSync(dir);
   fs.symlinkSync(dir, homedir);
   vi.mocked(os.userInfo).mockReturnValue({ ...os.userInfo(), homedir });

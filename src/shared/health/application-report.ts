@@ -121,7 +121,8 @@ function trafficOf(all: readonly Traffic[]): Traffic {
     all.reduce((total, one) => total + one[name], 0);
   const names = Object.keys(NO_REQUESTS) as (keyof RequestCounts)[];
   return {
-    ...{ ...NO_REQUESTS, ...Object.fromEntries(names.map(name => [name, sum(name)])) },
+    ...NO_REQUESTS,
+    ...Object.fromEntries(names.map(name => [name, sum(name)])),
     waiting: sum('waiting'),
     // Every node counts the batches of the cluster, and only the active one has paths.
     batches: Math.max(0, ...all.map(({ batches }) => batches)),

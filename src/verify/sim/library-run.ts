@@ -157,10 +157,16 @@ class Simulation {
   #singleFault(): Promise<void> {
     const { seed, only } = this.#options;
     return new SingleNodeFault({
-      ...{ seed, world: this.#world, plan: this.#plan, judge: this.#judge },
-      ...{ cluster: this.#cluster, network: this.#network, faults: this.#faults },
+      seed,
+      world: this.#world,
+      plan: this.#plan,
+      judge: this.#judge,
+      cluster: this.#cluster,
+      network: this.#network,
+      faults: this.#faults,
       applied: this.#applied,
-      ...{ clients: this.#clients, workload: this.#workload as NodeWorkload },
+      clients: this.#clients,
+      workload: this.#workload as NodeWorkload,
     }).run(only?.faults?.includes(1) !== false);
   }
 

@@ -3,7 +3,8 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 
-const [WINDOWS_1252, REPLACEMENT] = ['Z\\374rich', 'Z\\357\\277\\275rich'];
+const WINDOWS_1252 = 'Z\\374rich';
+const REPLACEMENT = 'Z\\357\\277\\275rich';
 
 /** With --help, a command that passes the check connects to nothing. */
 function run(command: string, escaped: string) {

@@ -50,7 +50,8 @@ describe.runIf(hasHistory())('the last release and this one', { timeout: 120_000
       start(1, previous, previous.sqliteDatabase()),
       start(2, CURRENT, CURRENT.sqliteDatabase()),
     ]);
-    const [old, db] = [previous.database(oldNode), CURRENT.database(node)];
+    const old = previous.database(oldNode);
+    const db = CURRENT.database(node);
     await old.exec(SCHEMA);
     await old.exec(takeOverBy('second'));
     await expect(db.exec(takeOverBy('third'))).rejects.toThrow('deleted rows of users');

@@ -15,7 +15,10 @@ test('a store with a journal of format 1 opens whole', async () => {
   using sample = new Sample('journal-1', 'checkpoint');
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   await using node = await createNode({
-    ...{ cluster: 'sample', instances: [address], address, anyReplicaCount: true },
+    cluster: 'sample',
+    instances: [address],
+    address,
+    anyReplicaCount: true,
     machine: objectMachine({
       state: { cents: 0 },
       commands: { deposit: (state, { cents }: { cents: number }) => (state.cents += cents) },

@@ -368,7 +368,11 @@ const BINARY_GUEST_MESSAGES: readonly GuestMessage[] = [
   { kind: 'clientCall', id: '1/1', request: { do: 'propose' }, timeoutMs: 5 },
   { kind: 'applied', id: '1/1', index: 4, term: 2, sharedIndex: 3 },
   {
-    ...{ kind: 'news', term: 1, founded: 2, after: 3, page: null },
+    kind: 'news',
+    term: 1,
+    founded: 2,
+    after: 3,
+    page: null,
     notes: [{ index: 4, term: 1, note: BINARY_LOCK_COMMANDS[1]! }],
   },
 ];
@@ -554,7 +558,12 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       machine: 'm',
     }),
     encodeRecord({
-      ...{ sequence: 1, cluster: 2, after: 3, last: 4, covered: 5, bytes: 6 },
+      sequence: 1,
+      cluster: 2,
+      after: 3,
+      last: 4,
+      covered: 5,
+      bytes: 6,
       entries: [
         {
           index: 4,
@@ -611,7 +620,13 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   comparison: comparisonSamples(),
   'journal outcomes': [
     encodeRecord({
-      ...{ sequence: 1, cluster: 2, after: 9, last: 9, covered: 5, bytes: 6, entries: [] },
+      sequence: 1,
+      cluster: 2,
+      after: 9,
+      last: 9,
+      covered: 5,
+      bytes: 6,
+      entries: [],
       outcomes: { code: 0x34333231, after: 3, upTo: 9, refused: [4, 7] },
     }).data,
   ],

@@ -31,7 +31,9 @@ test.each(['data', 'backups'])('the %s of a node with SQLite opens whole', async
   const files = readdirSync(join(sample.directory, 'backups'));
   const name = files.find(file => !file.startsWith('.'))!;
   await using node = await createNode({
-    ...{ id: 1, peers: { 1: `127.0.0.1:${(await freePorts(1))[0]}` }, transport: tcpTransport() },
+    id: 1,
+    peers: { 1: `127.0.0.1:${(await freePorts(1))[0]}` },
+    transport: tcpTransport(),
     storage: fileStorage(join(sample.directory, from === 'data' ? 'data' : 'empty')),
     machine: sqliteMachine({ migrations, commands: { deposit } }),
     ...(from === 'backups' && { backups: { store, restoreFrom: name } }),
@@ -55,7 +57,9 @@ test.each(['data', 'log', 'backups'])(
     const store = backupDirectory(join(sample.directory, 'backups'));
     const restoreFrom = readdirSync(join(sample.directory, 'backups'))[0]!;
     await using node = await createNode({
-      ...{ id: 1, peers: { 1: `127.0.0.1:${(await freePorts(1))[0]}` }, transport: tcpTransport() },
+      id: 1,
+      peers: { 1: `127.0.0.1:${(await freePorts(1))[0]}` },
+      transport: tcpTransport(),
       storage: fileStorage(join(sample.directory, from === 'backups' ? 'empty' : 'data')),
       machine: sqliteDatabase(),
       ...(from === 'backups' && { backups: { store, restoreFrom } }),

@@ -43,8 +43,13 @@ async function clusterOf(proofs: readonly MemberProof[]): Promise<KontikiNode<Co
   const nodes = await Promise.all(
     proofs.map((proof, i) =>
       createNode({
-        ...{ id: i + 1, peers, machine: new Counter(), storage: memoryStorage() },
-        ...{ heartbeatMs: 50, electionMs: 300, transport: tcpTransport(proof) },
+        id: i + 1,
+        peers,
+        machine: new Counter(),
+        storage: memoryStorage(),
+        heartbeatMs: 50,
+        electionMs: 300,
+        transport: tcpTransport(proof),
       }),
     ),
   );
@@ -72,24 +77,24 @@ async function end(
   const [port] = await freePorts(1);
   const address = `127.0.0.1:${port}`;
   const transport = tcpTransport(proof).create({
-    ...{ clusterId: 1, nodeId, address },
+    clusterId: 1,
+    nodeId,
+    address,
     log: (_, message) => void log.push(message),
   });
   const run = nodeId;
   const introduction: Introduction = {
-    ...{
-      cluster: 1,
-      birth: nodeId,
-      run,
-      address,
-      returns: false,
-      isLed: false,
-      formats: 2,
-      reads: 4,
-      index: 1,
-      members: [],
-      origin: null,
-    },
+    cluster: 1,
+    birth: nodeId,
+    run,
+    address,
+    returns: false,
+    isLed: false,
+    formats: 2,
+    reads: 4,
+    index: 1,
+    members: [],
+    origin: null,
   };
   transport.guard({
     introduction,
@@ -101,7 +106,9 @@ async function end(
   await transport.start({ receive() {}, unreachable() {} });
   closing.push(() => transport.close());
   return {
-    ...{ address, log, met },
+    address,
+    log,
+    met,
     ask: other =>
       new Promise(resolve => {
         transport.ask(other, answer => resolve(answer.problem ?? answer.doubt ?? 'answers'));

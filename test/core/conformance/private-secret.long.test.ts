@@ -32,7 +32,10 @@ const helloOf = (versionMax: number) =>
 
 function layer(given: Partial<PrivateHost> = {}, own: Partial<Introduction> = NEW): Connections {
   return privateSockets({
-    ...{ address: '127.0.0.1:1', handshakeMs: 10_000, warn() {}, secrets: () => [SECRET] },
+    address: '127.0.0.1:1',
+    handshakeMs: 10_000,
+    warn() {},
+    secrets: () => [SECRET],
     introduction: () => own as Introduction,
     ...given,
   });
@@ -68,7 +71,8 @@ test('two nodes need one secret in common', async () => {
 
 test('a proof passes through the proxy at the address of a node, and through no other port', async () => {
   const [port] = await freePorts(1);
-  const [proxy, other] = [await Relay.to(`127.0.0.1:${port}`), await Relay.to(`127.0.0.1:${port}`)];
+  const proxy = await Relay.to(`127.0.0.1:${port}`);
+  const other = await Relay.to(`127.0.0.1:${port}`);
   for (const relay of [proxy, other]) onTestFinished(() => relay.close());
   await listen(layer({ address: proxy.endpoint }), WIRE_VERSION, port);
   expect(await ask(layer(), proxy.endpoint)).toBe('answered');

@@ -77,7 +77,8 @@ test('a batch grows while it is quick, and after a slow one fits the time slice'
   const size = new BatchSize({ ...LIMITS, applySliceMs: 5 }, undefined);
   for (let step = 0, max = 16; step < 500; step++) {
     assert.equal(size.max, max);
-    const [commands, ms] = [dice.between(0, max), dice.pick([0, 1, 5, 10, 10, 11, 20, 40])];
+    const commands = dice.between(0, max);
+    const ms = dice.pick([0, 1, 5, 10, 10, 11, 20, 40]);
     size.recordDuration(commands, ms);
     if (commands === 0) continue;
     max = ms <= 10 ? Math.min(128, 2 * max) : Math.max(1, Math.floor((5 * commands) / ms));
@@ -182,7 +183,11 @@ test.each(SEEDS)('a restarted applier follows its log and snapshots, seed %i', a
   tracker.add(createBatch(1, Infinity, payload, [...sinks.values()], 0), 1);
   tracker.receipt({ batch: 1, first: { term: 1, index: start + 1 }, refusal: null });
 
-  let [applied, queued, ready, persisted, isAwake] = [start, start, 0, 0, false];
+  let applied = start;
+  let queued = start;
+  let ready = 0;
+  let persisted = 0;
+  let isAwake = false;
   const skipped = new Set<number>();
   const configs: number[] = [];
   const wake = () => void (isAwake = true);

@@ -59,7 +59,9 @@ class Proposals {
   /** Each proposal has ten bytes. */
   propose(count: number, leader: number): number {
     const { pendingMax, pendingBytesMax } = this.#limits;
-    const [batch, expiresAt, sinks] = [++this.#batches, this.now + 100, [] as Outcome[]];
+    const batch = ++this.#batches;
+    const expiresAt = this.now + 100;
+    const sinks: Outcome[] = [];
     for (let i = 0; i < count; i++) {
       const fits = this.waiting().length < pendingMax && 10 * this.#calls.length < pendingBytesMax;
       assert.equal(this.tracker.reserve(10), fits);
@@ -137,7 +139,8 @@ test.each(SEEDS)('each proposal gets the answer of the model, at its moment, see
   const recentTerm = () => next.length - (dice.chance(0.85) ? 1 : 2);
   const anyBatch = () => dice.pick(model.waiting('unplaced'))?.batch ?? 0;
   const place = () => {
-    const [batch, term] = [anyBatch(), recentTerm()];
+    const batch = anyBatch();
+    const term = recentTerm();
     const first = Math.max(next[term]!, model.applied - 1) + dice.pick([0, 0, 1]);
     next[term] = first + model.waiting().filter(call => call.batch === batch).length;
     model.place(batch, first, term);
@@ -193,9 +196,11 @@ test.each(SEEDS)('proposals reach a reachable leader in order, in full batches, 
   const MIB = 2 ** 20;
   const data = new Uint8Array(3 * MIB);
   const dice = new Dice(seed);
-  const [core, clock] = [new ScriptedCore(), new VirtualClock()];
+  const core = new ScriptedCore();
+  const clock = new VirtualClock();
   const tracker = new ProposalTracker({ pendingMax: 1e6, pendingBytesMax: Infinity }, 0);
-  const [down, unconnected] = [new Set<number>(), new Set<number>()];
+  const down = new Set<number>();
+  const unconnected = new Set<number>();
   const limits = { entryBytesMax: 2 * MIB, requestTimeoutMs: 100, isLate: () => false };
   const isLinkUp = (peer: number) => !unconnected.has(peer);
   const intake = new Intake({ core, tracker, clock, isLinkUp, ...limits }, 50);
@@ -285,7 +290,10 @@ test.each(SEEDS)('a read waits for a question after it, and for that index, seed
   const rounds = new ReadRounds(limits);
   type Read = { sink: ReadOutcome; endsAt: number; question?: number; index?: number };
   let reads: Read[] = [];
-  let [now, applied, questions, quietUntil] = [0, 0, 6, 0];
+  let now = 0;
+  let applied = 0;
+  let questions = 6;
+  let quietUntil = 0;
   let inFlight: { question: number; at: number } | null = null;
   const open = new Set<number>();
   const isUnanswered = ({ index }: Read) => index === undefined;
@@ -300,7 +308,8 @@ test.each(SEEDS)('a read waits for a question after it, and for that index, seed
   };
   const steps = [
     () => {
-      const [sink, timeoutMs] = [new ReadOutcome(), dice.pick([undefined, 15])];
+      const sink = new ReadOutcome();
+      const timeoutMs = dice.pick([undefined, 15]);
       assert.equal(rounds.add(sink, now, timeoutMs), reads.length < 8);
       if (reads.length < 8) reads.push({ sink, endsAt: now + (timeoutMs ?? 40) });
     },

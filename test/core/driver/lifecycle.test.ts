@@ -152,8 +152,11 @@ test('a driver releases its parts one after the other, once, and then does nothi
       failing: ['', 'keepNote', 'disconnect', 'flush', 'append', 'machine', 'condemn', 'store'],
     },
     async ({ end, moment, failing }) => {
-      const [clock, core, transport] = [stormClock(), new ScriptedCore(), new FakeTransport()];
-      const [store, machine] = [new FakeStore(1, new FakeDisk()), new JournalMachine()];
+      const clock = stormClock();
+      const core = new ScriptedCore();
+      const transport = new FakeTransport();
+      const store = new FakeStore(1, new FakeDisk());
+      const machine = new JournalMachine();
       const calls: string[] = [];
       const events: string[] = [];
       /** Takes a millisecond, so that a missing `await` changes the order. */
@@ -171,7 +174,12 @@ test('a driver releases its parts one after the other, once, and then does nothi
       Object.assign(transport, { close: slow('disconnect') });
       if (moment === 'after a failed start') store.bootstrap = () => Promise.reject(lost);
       const driver = new Driver({
-        ...{ clock, store, machine, transport, tickMs: 100, initialConfig: VOTERS },
+        clock,
+        store,
+        machine,
+        transport,
+        tickMs: 100,
+        initialConfig: VOTERS,
         raft: { ...DEFAULTS, id: 1, random: () => 0 },
         createCore: () => core,
         events: {

@@ -38,7 +38,8 @@ test.each([1, 2, 3, 4])(
     });
     const peers = new Map<number, { state: Presence; closedAt: number }>();
     let unheard = new Set<number>();
-    let [electedAt, ledAt] = [0, 0];
+    let electedAt = 0;
+    let ledAt = 0;
     const hint = (id: number, state: Presence, closedAt = -Infinity) => {
       for (const known of peers.keys())
         if (!core.membership.voters.includes(known)) peers.delete(known);

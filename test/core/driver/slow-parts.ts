@@ -111,7 +111,8 @@ export class SlowStore extends FakeStore {
   }
 
   #slowWriter(writer: SnapshotWriter): SnapshotWriter {
-    const [write, finish] = [writer.write.bind(writer), writer.finish.bind(writer)];
+    const write = writer.write.bind(writer);
+    const finish = writer.finish.bind(writer);
     const { wait } = this.#process;
     return Object.assign(writer, {
       write: async (bytes: Uint8Array) => {

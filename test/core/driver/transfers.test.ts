@@ -25,11 +25,13 @@ test.each(SEEDS)(
   async seed => {
     const dice = new Dice(seed);
     const { core, store, clock, say, logged } = await scriptedDriver({ tickMs: 100 });
-    let [isFull, writers] = [false, 0];
+    let isFull = false;
+    let writers = 0;
     const receive = store.receiveSnapshot.bind(store);
     store.receiveSnapshot = async (from, meta) => {
       const writer = await receive(from, meta);
-      const [write, finish] = [writer.write.bind(writer), writer.finish.bind(writer)];
+      const write = writer.write.bind(writer);
+      const finish = writer.finish.bind(writer);
       writers += 1;
       return Object.assign(writer, {
         write: (bytes: Uint8Array) => (isFull ? Promise.reject(diskFull('a file')) : write(bytes)),
@@ -38,7 +40,8 @@ test.each(SEEDS)(
       });
     };
     let current = null as { from: number; index: number; bytes: number[]; usedAt: number } | null;
-    let [failsSince, pausedUntil] = [null as number | null, 0];
+    let failsSince = null as number | null;
+    let pausedUntil = 0;
     for (let step = 0; step < 150; step++) {
       if (dice.chance(0.2)) {
         clock.skip(dice.pick([900, 2000, 59_900]));
@@ -48,7 +51,9 @@ test.each(SEEDS)(
       const from: number = (dice.chance(0.85) && current?.from) || dice.between(2, 3);
       const index: number = (dice.chance(0.85) && current?.index) || dice.between(5, 6);
       const offset = dice.chance(0.8) ? (current?.bytes.length ?? 0) : dice.between(0, 2);
-      const [data, done, now] = [Uint8Array.of(step, step), dice.chance(0.2), clock.now()];
+      const data = Uint8Array.of(step, step);
+      const done = dice.chance(0.2);
+      const now = clock.now();
       isFull = dice.chance(0.1);
       core.inputs.length = 0;
       await say({ snapshotWrites: [{ from, meta: metaAt(index), offset, data, done }] });
@@ -178,7 +183,8 @@ test("commands are blamed once, if each takes over 10 ms of the process's own ti
       isInternal: [true, false],
     },
     ({ commands, eachMs, cpuShare, isInternal }) => {
-      let [cpu, reads] = [1000, 0];
+      let cpu = 1000;
+      let reads = 0;
       const warnings: string[] = [];
       const clock = cpuShare === null ? {} : { cpu: () => (++reads ? cpu : 0) };
       const size = new BatchSize(
@@ -212,7 +218,10 @@ test('a snapshot is due by the entries, bytes or schema since the last one, and 
       yield new Uint8Array(imageBytes);
     },
   });
-  let [imageBytes, lastImage, compactedBytes, last] = [0, 0, 0, 0];
+  let imageBytes = 0;
+  let lastImage = 0;
+  let compactedBytes = 0;
+  let last = 0;
   for (let index = 1; index <= 200; index++) {
     logBytes += dice.pick([0, 1, 2499, 2500]);
     imageBytes = dice.pick([1, 7500]);

@@ -218,7 +218,8 @@ test.each([9, 10])(
     });
     const { driver, store, say } = await scriptedDriver({ disk, machine });
     const refusals = () => {
-      const [write, read] = [new Outcome(), new ReadOutcome()];
+      const write = new Outcome();
+      const read = new ReadOutcome();
       driver.propose(encode('a'), write);
       driver.read(read);
       return [driver.lacksState, write.error?.code, read.error?.code];

@@ -26,7 +26,8 @@ class Run {
   }
 
   play(): this {
-    const [c, dice] = [this.#cluster, this.#dice];
+    const c = this.#cluster;
+    const dice = this.#dice;
     c.elect(1);
     for (let life = 0; life < 4; life++) {
       if (dice.chance(0.4)) this.#compact();

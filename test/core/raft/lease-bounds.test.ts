@@ -17,7 +17,8 @@ test.each(DELAYS.flatMap(request => DELAYS.map(answer => [request, answer] as co
     c.elect(1);
     const lastSentAt = 30;
     const sent: { at: number; message: Message }[] = [];
-    let [readAt, electedAt] = [NaN, NaN];
+    let readAt = NaN;
+    let electedAt = NaN;
     for (let now = 1; now < 100; now++) {
       c.tickAll();
       if (c.readState(1, c.read(1))?.index) readAt = now;

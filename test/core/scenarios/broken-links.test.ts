@@ -49,7 +49,8 @@ test('a node that hears its leader but can not reach it is not ready, and says w
   expect(other.health().problem).toMatch(/^the leader, node \d, can't be reached from here: /);
   for (const call of [() => other.propose(1), () => other.read(({ value }) => value)]) {
     await expect(cluster.run(call())).rejects.toMatchObject({
-      ...{ code: 'NO_LEADER', outcome: 'not-applied' },
+      code: 'NO_LEADER',
+      outcome: 'not-applied',
       text: expect.stringMatching(/^the leader, node \d, can't be reached .*Ask another node/),
     });
   }

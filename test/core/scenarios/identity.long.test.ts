@@ -177,7 +177,8 @@ describe('a member that comes back with its data', () => {
     await cluster.clock.until(() => cluster.node(id).leader !== 0);
     await cluster.clock.advance(30_000);
     expect(cluster.node(id).health()).toEqual({
-      ...{ isLive: true, isReady: false },
+      isLive: true,
+      isReady: false,
       problem: 'the node is catching up with the others',
     });
     cluster.network.resume(leader, id, 'snapshot');

@@ -18,8 +18,15 @@ const PLAN = {
 };
 
 const INTRODUCTION = {
-  ...{ cluster: 9, birth: 1, returns: false, isLed: false, index: 1 },
-  ...{ members: [], origin: null, formats: 4, reads: 5 },
+  cluster: 9,
+  birth: 1,
+  returns: false,
+  isLed: false,
+  index: 1,
+  members: [],
+  origin: null,
+  formats: 4,
+  reads: 5,
 };
 
 /** Node 1 watches node 2, which listens at n2:1, and dials it at `routes`. */

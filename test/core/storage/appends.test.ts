@@ -49,13 +49,15 @@ test.each(RUNS)('appends overlap until $end, seed $seed', async ({ end, seed }) 
     waiting.splice(dice.between(0, waiting.length - 1), 1)[0]?.();
     await turn();
   };
-  const [failures, answers]: [unknown[], unknown[]] = [[], []];
+  const failures: unknown[] = [];
+  const answers: unknown[] = [];
   store.onFailure = error => failures.push(error);
   let timings = '';
   store.timeSyncs({ start: () => (timings += '('), stop: () => (timings += ')') });
   const model = new LogModel();
   const images: unknown[] = [];
-  let [term, committed] = [1, 0];
+  let term = 1;
+  let committed = 0;
   const lastIndex = () => model.state.entries.at(-1)?.index ?? model.state.snapshot.last.index;
   const appendOne = () => {
     const from = dice.chance(0.3) ? dice.between(committed, lastIndex()) + 1 : lastIndex() + 1;
@@ -122,14 +124,16 @@ test('a busy log allocates no promise, and reuses two buffers', async () => {
   const store = await openLogStore({ disk: new MemoryDisk(), identity: IDENTITY });
   await store.bootstrap(FIRST_STATE);
   await append(store, { entries: entries(1, 1, 1) });
-  const [buffers, writes] = [new Set<unknown>(), [] as Done[]];
+  const buffers = new Set<unknown>();
+  const writes: Done[] = [];
   const spy = vi.spyOn(MemoryFile.prototype, 'writeAndSync');
   spy.mockImplementation((_, { buffer }, done) => {
     buffers.add(buffer);
     writes.push(done);
   });
   onTestFinished(() => spy.mockRestore());
-  let [promises, acknowledged] = [0, 0];
+  let promises = 0;
+  let acknowledged = 0;
   const stop = promiseHooks.onInit(() => promises++);
   for (let index = 2; index < 32; index++) {
     store.append(batch({ entries: entries(index, index, 1) }), () => acknowledged++);
@@ -215,7 +219,8 @@ test('a start asks for room only on a full disk, and then tries once more', () =
     async ({ code, hasPart, canMakeRoom, fails }) => {
       const disk = await usedDirectory();
       if (hasPart) await writeFile(disk, 'snapshots/from-3-a.part', 'a part');
-      let [attempts, asked] = [0, 0];
+      let attempts = 0;
+      let asked = 0;
       const error = new StorageError(code, 'no');
       disk.fault = ({ kind }) =>
         kind === 'allocate' && ++attempts <= fails ? { kind: 'fail', error } : null;

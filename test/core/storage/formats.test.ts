@@ -402,7 +402,8 @@ test.each([1, 2, 3])('the folder of snapshots has the files of a model, seed %i'
   for (let step = 0; step < 150; step++) {
     const meta = snapshotAt(dice.between(1, 3), 2);
     const final = nameOf(meta.last);
-    const [own, part] = [`own-${final}.tmp`, `from-3-${final}.part`];
+    const own = `own-${final}.tmp`;
+    const part = `from-3-${final}.part`;
     const kind = dice.pick(['create', 'receive', 'finish', 'finish', 'abort', 'remove', 'restart']);
     const name = kind === 'create' ? own : kind === 'receive' ? part : dice.pick([own, part]);
     const writer = writers.get(name);
@@ -435,7 +436,8 @@ test('a large snapshot is synced after each 8 MiB, and looks for room after each
   const bytes = await snapshotOf(new Uint8Array(9 * MIB));
   const disk = new MemoryDisk();
   const writer = await (await filesOn(disk)).receive(3, snapshotAt(5, 2));
-  const [syncs, looks]: [number[], number[]] = [[], []];
+  const syncs: number[] = [];
+  const looks: number[] = [];
   disk.fault = ({ kind }) => {
     if (kind === 'sync') syncs.push(writer.offset / MIB);
     return null;

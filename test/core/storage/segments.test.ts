@@ -76,7 +76,8 @@ function useWindowOf(windowBytes: number): void {
   const { open } = WindowReader;
   const spy = vi.spyOn(WindowReader, 'open').mockImplementation(async file => {
     const reader = await open(file, windowBytes);
-    const [holds, load] = [reader.holds.bind(reader), reader.load.bind(reader)];
+    const holds = reader.holds.bind(reader);
+    const load = reader.load.bind(reader);
     reader.holds = (at, length) => {
       assert.deepEqual([at % 512, length % 512], [0, 0]);
       return holds(at, length);

@@ -48,7 +48,8 @@ async function run(subject: Subject, seed: number): Promise<string[]> {
   const original = await create();
   const unused = structuredClone(original.queries());
   const changed = new Set<string>();
-  let [copy, behind] = [await create(), await create()];
+  let copy = await create();
+  let behind = await create();
   for (let index = 1; index <= ENTRIES; index++) {
     const entry = original.nextEntry(dice);
     assert.deepEqual(copy.apply(entry), original.apply(entry), `the answer at index ${index}`);

@@ -166,7 +166,8 @@ describe('An alarm', () => {
   const alarm = (action: string, type: string, memberID = 7) =>
     Uint8Array.of(ALARM_TAG, ...message('AlarmRequest', { action, alarm: type, memberID }));
   const txn = (fields: object) => Uint8Array.of(CommandTag.TXN, ...message('TxnRequest', fields));
-  const [putOp, deleteOp] = [{ requestPut: { key: k } }, { requestDeleteRange: { key: k } }];
+  const putOp = { requestPut: { key: k } };
+  const deleteOp = { requestDeleteRange: { key: k } };
   const grant = Uint8Array.of(CommandTag.LEASE_GRANT, ...message('LeaseGrantRequest', { ID: 1 }));
   const GROWING = [
     ...[put('k'), append('k', 'v'), grant, txn({ success: [deleteOp], failure: [putOp] })],

@@ -88,7 +88,8 @@ describe.each([
   test('works on any member until it expires, and only as it was signed', async () => {
     const first = member();
     const token = await first.signIn();
-    const [early, late] = [member(), member()];
+    const early = member();
+    const late = member();
     early.wall += TTL_MS - 1;
     late.wall += TTL_MS;
     expect(await early.errorOf(`Bearer ${token}`)).toBeNull();
@@ -124,7 +125,8 @@ describe.each([
     ['was recovered', { cluster: 6, origin: {}, predecessors: [] }],
   ])('is refused by a cluster that %s, whose own tokens work', async (_, committed) => {
     const one = member();
-    const [known, unknown] = [await one.signIn(), await one.signIn('root')];
+    const known = await one.signIn();
+    const unknown = await one.signIn('root');
     expect(await one.errorOf(known)).toBeNull();
     one.membership.cluster = 6;
     one.committed = committed;
@@ -205,7 +207,8 @@ describe('A JWT', () => {
 
   test('is verified once for all calls that bring it, and a refused one again later', async () => {
     const member = new Member(undefined, {}, JWT);
-    const [token, verify] = [await member.signIn(), vi.spyOn(systemJwt, 'verify')];
+    const token = await member.signIn();
+    const verify = vi.spyOn(systemJwt, 'verify');
     await Promise.all([member.errorOf(token), member.errorOf(token)]);
     for (const one of [token, 'wrong', 'wrong']) await member.errorOf(one);
     expect(verify.mock.calls.map(([one]) => one)).toEqual([token, 'wrong', 'wrong']);
@@ -222,7 +225,8 @@ describe('A caller', () => {
     callers.admit(call, requires.put, REQUEST);
 
   test('is named by its certificate only if that is configured, and it brings no token', async () => {
-    const [plain, member] = [new Member(), new Member(undefined, { clientCertAuth: true })];
+    const plain = new Member();
+    const member = new Member(undefined, { clientCertAuth: true });
     const withName = (commonName: string) => callOf({}, { commonName });
     expect(admit(plain, withName('app'))).toBe(userEmpty);
     const names = ['app', 'n'.repeat(NAME_BYTES_MAX), 'n'.repeat(NAME_BYTES_MAX + 1)];
@@ -241,7 +245,8 @@ describe('A caller', () => {
 
   test('is identified anew when its connection brings another token, or one that is verified later', async () => {
     const member = new Member();
-    const [app, root] = [await member.signIn(), await member.signIn('root')];
+    const app = await member.signIn();
+    const root = await member.signIn('root');
     const connection = { commonName: '' };
     const errorOf = (headers: Record<string, string>) =>
       member.callers.admit(callOf(headers, connection), requires.root, REQUEST);
@@ -263,7 +268,8 @@ describe('A caller', () => {
   test('is authorized again after a wait, and may sign in again if that would help', async () => {
     const member = new Member();
     const { callers, store } = member;
-    const [token, unadmitted] = [await member.signIn(), callOf()];
+    const token = await member.signIn();
+    const unadmitted = callOf();
     const call = await member.callWith(token);
     expect([admit(member, call), callers.reauthorize(call)]).toEqual([null, null]);
     expect(callers.reauthorize(unadmitted)).toBe(kontikiErrors.permissionsBegan);

@@ -24,14 +24,17 @@ const ROLES = ['x', 'y', 'z'];
 const BOUNDS = ['\0', ...KEYS].sort();
 /** Each bound, and the first key after it, which stands for all keys up to the next bound. */
 const ALL_KEYS = BOUNDS.flatMap(key => [key, `${key}\0`]);
-const [READ, WRITE, READWRITE] = [0, 1, 2];
+const READ = 0;
+const WRITE = 1;
+const READWRITE = 2;
 
 type Keys = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
 type Need = `${number} ${string}`;
 
 /** As in etcd, an empty range still needs its first key. */
 function needs(type: number, { key, rangeEnd = EMPTY }: Keys): Need[] {
-  const [from, to] = [latin1(key), latin1(rangeEnd)];
+  const from = latin1(key);
+  const to = latin1(rangeEnd);
   const keys = ALL_KEYS.filter(one => one === from || (one > from && (to === '\0' || one < to)));
   return keys.map(one => `${type} ${one}` as const);
 }
@@ -66,8 +69,10 @@ class Run {
 
   #changeAccounts(): void {
     const random = this.#random;
-    const [user, role] = [random.pick(USERS), random.pick(ROLES)];
-    const [roles, ranges] = [this.#rolesOf.get(user), this.#granted.get(role)];
+    const user = random.pick(USERS);
+    const role = random.pick(ROLES);
+    const roles = this.#rolesOf.get(user);
+    const ranges = this.#granted.get(role);
     const store = this.#store;
     if (roles === undefined) {
       store.must('userAdd', { name: user });

@@ -46,7 +46,8 @@ test.each([1, 2])('an imported history answers and continues as its model does, 
   backend.commit({ term: 1, index: 1 });
   const machine = new KvMachine(backend);
   for (let i = 0; i < 100; i++) {
-    const [range, command] = [random.range(), random.command()];
+    const range = random.range();
+    const command = random.command();
     expect(decoded(machine.range(range))).toEqual(model.range(range));
     expect(decoded(apply(machine, encoded(command))[0])).toEqual(model.apply(command));
   }

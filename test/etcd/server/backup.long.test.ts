@@ -108,7 +108,8 @@ test('each restore of one file moves past the last, and several members are give
   const alone = async (name: string) =>
     (await kontiki('snapshot', 'restore', file, '--data-dir', join(cluster.directory, name)))
       .revision;
-  const [first, second] = [await alone('first'), await alone('second')];
+  const first = await alone('first');
+  const second = await alone('second');
   expect(first).toBeGreaterThan(1e9);
   expect(second).toBeGreaterThan(first);
 

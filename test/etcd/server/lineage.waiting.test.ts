@@ -26,7 +26,11 @@ async function single(sharedDir?: string) {
     member.spawn([`--backup-dir=${dir}`, '--backup-schedule=1s', ...flags]);
   };
   return {
-    ...{ member, dir, door, start, [Symbol.asyncDispose]: () => cluster.stop() },
+    member,
+    dir,
+    door,
+    start,
+    [Symbol.asyncDispose]: () => cluster.stop(),
     async owner() {
       await cluster.ready();
       return atob((await must(door, 'kv/range', { key })).kvs?.[0].value ?? '');

@@ -130,7 +130,10 @@ describe.skipIf(!installed)('etcdctl member', () => {
     const printed = await ctl.ok(['member', 'add', 'l1', urls, '--learner']);
     const [, id] = /Member +(\w+) added/.exec(printed)!;
     expect(await members(ctl)).toContainEqual({
-      ...{ id, status: 'unstarted', name: '', isLearner: true },
+      id,
+      status: 'unstarted',
+      name: '',
+      isLearner: true,
     });
     expect(await ctl.error(['member', 'promote', id!])).toBe(
       'Error: etcdserver: can only promote a learner member which is in sync with leader',
@@ -150,7 +153,10 @@ describe.skipIf(!installed)('etcdctl member', () => {
     const promoted = () => ctl.run(['member', 'promote', id!]).then(({ code }) => code === 0);
     await until('the learner has caught up and is promoted', promoted);
     expect(await members(ctl)).toContainEqual({
-      ...{ id, status: 'started', name: 'l1', isLearner: false },
+      id,
+      status: 'started',
+      name: 'l1',
+      isLearner: false,
     });
     expect(await ctl.error(['member', 'promote', id!])).toBe(
       'Error: etcdserver: can only promote a learner member',

@@ -268,7 +268,8 @@ describe('The retention', () => {
           ),
         );
       const files = () => [...location.backups.map(({ id }) => id), ...location.files.keys()];
-      const [before, endsBefore] = [files(), await ends()];
+      const before = files();
+      const endsBefore = await ends();
       await scenario.backUpAndPrune(history);
       const removed = before.filter(file => !files().includes(file));
       expect(endsBefore).toEqual(expect.arrayContaining((await ends()).slice(0, -1)));

@@ -164,7 +164,8 @@ export class History {
     const changed = this.entries.findLast(({ writes }, i) => writes.length > 0 || i === 0)!.index;
     const id = `backup-${location.newId()}`;
     const lineage = { ...this.lineage, index: position };
-    const [time, log] = [location.date(), { chain, mark, changed }];
+    const time = location.date();
+    const log = { chain, mark, changed };
     location.backups.push({
       id,
       cluster,
@@ -188,7 +189,8 @@ export class History {
       const own = this.entries
         .slice(at + 1)
         .filter(({ mark }) => mark === this.entries[at + 1]!.mark);
-      const [entries, storedAt] = [own.map(entryOf), location.date()];
+      const entries = own.map(entryOf);
+      const storedAt = location.date();
       const segment = {
         after: this.entries[at]!,
         last: own.at(-1)!,

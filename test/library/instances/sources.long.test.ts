@@ -91,7 +91,8 @@ test.each([
 
 test('requireLease and stateOnEveryInstance accept true', async () => {
   await using node = await createNode({
-    ...{ instances: localInstances(testDirectory()), transport: tcpTransport() },
+    instances: localInstances(testDirectory()),
+    transport: tcpTransport(),
     checkpoint: { store: backupDirectory(testDirectory()), requireLease: true },
     stateOnEveryInstance: true,
   });

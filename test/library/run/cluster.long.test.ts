@@ -50,9 +50,11 @@ describe('three launchers', { timeout: 180_000 }, () => {
       const authority = new Authority(folder);
       const { certFile, keyFile } = authority.issue('member', ['127.0.0.1']);
       const env = {
-        ...{ KONTIKI_PEER_CERT_FILE: certFile, KONTIKI_PEER_KEY_FILE: keyFile },
+        KONTIKI_PEER_CERT_FILE: certFile,
+        KONTIKI_PEER_KEY_FILE: keyFile,
         // The certificate names only the host of the peer address.
-        ...{ KONTIKI_PEER_TRUSTED_CA_FILE: authority.certFile, HOST: 'localhost' },
+        KONTIKI_PEER_TRUSTED_CA_FILE: authority.certFile,
+        HOST: 'localhost',
         NODE_OPTIONS: '--dns-result-order=ipv4first',
       };
       await using cluster = await Launchers.start(3, () => release('v1', env));
@@ -65,7 +67,8 @@ describe('three launchers', { timeout: 180_000 }, () => {
       expect(await text(asLauncher)).toMatch(/"up"$/);
       const inService = new Set(cluster.members);
       const failures: unknown[] = [];
-      let [isDone, calls] = [false, 0];
+      let isDone = false;
+      let calls = 0;
       const clients = Array.from({ length: 4 }, async (_, client) => {
         while (!isDone) {
           const member = [...inService][client % inService.size]!;
@@ -163,7 +166,8 @@ describe('three launchers', { timeout: 180_000 }, () => {
     await active.call('eval', "db.exec('BEGIN IMMEDIATE')");
     const { pid } = active.process;
     const children = () => fs.readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1');
-    const [before, logged] = [children(), active.log.length];
+    const before = children();
+    const logged = active.log.length;
     const cutOff = active.admin(['sql', '--write', 'UPDATE counters SET value = 6']);
     await until(
       () => children() !== before,

@@ -71,7 +71,8 @@ describe('rule last-batch', () => {
 
   test('standbys that stop at the same time keep the quorum for it', async () => {
     await using world = await serving();
-    const [first, standbys] = [savesAtEnd(world.active!, 2000), world.standbys];
+    const first = savesAtEnd(world.active!, 2000);
+    const standbys = world.standbys;
     const stop = async (machine: Machine) => {
       const setAside = await launcherOf(machine).stop();
       await world.cluster.node(machine.id).close();
@@ -132,7 +133,8 @@ describe('rule unfit-standby', () => {
 
   test('only a standby whose copy is current counts, and takes over', async () => {
     await using world = await serving();
-    const [first, [one, two]] = [world.active!, world.standbys as [Machine, Machine]];
+    const first = world.active!;
+    const [one, two] = world.standbys as [Machine, Machine];
     const settled = async () => {
       await world.clock.advance(15_000);
       return verdictOf(world);
@@ -153,7 +155,8 @@ describe('rule unfit-standby', () => {
 
   test('standbys without room do not count, and a new release there stops nothing', async () => {
     await using world = await serving();
-    const [first, standbys] = [world.active!, world.standbys];
+    const first = world.active!;
+    const standbys = world.standbys;
     standbys[0]!.disk.copyError = 'EIO';
     await world.deploy(standbys[0]!, 'v2');
     standbys[1]!.process!.site.lacksRoom = 'the disk lacks 5 MiB';

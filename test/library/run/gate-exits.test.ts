@@ -115,7 +115,8 @@ const EXITS: Record<string, Exit> = {
 
 describe.each(['active', 'standby'] as const)('a deposed node, through the %s one', entry => {
   test.each(Object.entries(EXITS))('holds %s back', async (_, exit) => {
-    let [socket, heard] = [null as Socket | null, ''];
+    let socket = null as Socket | null;
+    let heard = '';
     const application = createServer(one =>
       one.on('data', bytes => ([socket, heard] = [one, heard + bytes])),
     );
@@ -135,7 +136,8 @@ describe.each(['active', 'standby'] as const)('a deposed node, through the %s on
         await expect.poll(() => heard, POLL).toMatch(/question/i);
       }
     }
-    const [passed, asked] = [client.received, majority.asked()];
+    const passed = client.received;
+    const asked = majority.asked();
     socket![exit.closes ? 'end' : 'write'](exit.secret);
     await asked;
     majority.depose();

@@ -102,17 +102,19 @@ export class Member {
     const peers = members.map(({ peerPort }) => `127.0.0.1:${peerPort}`).join();
     const env = {
       ...process.env,
-      ...{
-        DB: dir === undefined ? this.file : (file ?? join(dir, 'data.db')),
-        STARTS: join(folder, 'starts'),
-        KONTIKI_ONE_MACHINE: 'true',
-      },
-      ...{ KONTIKI_ADMIN_PORT: `${this.adminPort}`, KONTIKI_SQL_TOKEN: TOKEN, HOST: '127.0.0.1' },
-      ...{ KONTIKI_FILE_ONLY: dir === undefined ? 'true' : undefined, DATA: dir },
+      DB: dir === undefined ? this.file : (file ?? join(dir, 'data.db')),
+      STARTS: join(folder, 'starts'),
+      KONTIKI_ONE_MACHINE: 'true',
+      KONTIKI_ADMIN_PORT: `${this.adminPort}`,
+      KONTIKI_SQL_TOKEN: TOKEN,
+      HOST: '127.0.0.1',
+      KONTIKI_FILE_ONLY: dir === undefined ? 'true' : undefined,
+      DATA: dir,
       KONTIKI_LOG_FORMAT: 'console',
       ...(members.length > 1 && { KONTIKI_PEERS: peers, KONTIKI_ADDRESS: this.name }),
       ...(members.length > 1 && { KONTIKI_RELEASE: 'first' }),
-      ...{ ...defaults(this).env, ...given.env },
+      ...defaults(this).env,
+      ...given.env,
     };
     const own = [
       ...(file === null ? [] : ['--file', file]),
@@ -126,7 +128,8 @@ export class Member {
     const node = ['--import', join(import.meta.dirname, 'partition.mjs'), start.cli ?? CLI];
     const [program, ...args] = [...(start.before ?? []), process.execPath, ...node];
     const child = spawn(program!, [...args, 'run', ...own, ...flags, '--', ...command], {
-      ...{ env, cwd },
+      env,
+      cwd,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     });
     this.#program = new RunningProgram(child);

@@ -141,10 +141,13 @@ async function verdictAfter(faults: readonly string[], start: Start, kind: keyof
   await cluster.startAll();
   const dice = new Dice(1);
   const history: Operation<Input, CounterOutput>[] = [];
-  let [isDone, calls, answered] = [false, 0, 0];
+  let isDone = false;
+  let calls = 0;
+  let answered = 0;
   onTestFinished(() => void (isDone = true));
   const call = async (member: Member, input: Input, limitMs = CALL_MS) => {
-    const [process, callTime] = [calls++, performance.now()];
+    const process = calls++;
+    const callTime = performance.now();
     const outcome = await member.call(input.kind, input.name, limitMs).then(
       output => ({ outcome: 'ok', output }) as const,
       // A 503 promises that the application has not seen the request.

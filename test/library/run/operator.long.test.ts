@@ -12,7 +12,8 @@ test('rule chosen-node: a move fails no request, and the log says why the applic
   await using cluster = await Launchers.start(3);
   const from = await cluster.active();
   const [to, other] = cluster.others(from);
-  let [isDone, calls] = [false, 0];
+  let isDone = false;
+  let calls = 0;
   const clients = Promise.all(
     cluster.members.map(async member => {
       for (; !isDone; calls++) await member.call('slow', '20');
@@ -42,7 +43,8 @@ test('rule chosen-node: a move fails no request, and the log says why the applic
 
 test('failing backups are not healthy, and the log is JSON', async () => {
   await using cluster = await Launchers.create(1);
-  const [member, location] = [cluster.members[0]!, join(cluster.folder, 'backups')];
+  const member = cluster.members[0]!;
+  const location = join(cluster.folder, 'backups');
   fs.mkdirSync(location);
   await cluster.startAll({ env: { KONTIKI_BACKUP: location, KONTIKI_LOG_FORMAT: undefined } });
   const restorableAt = async () => (await member.report())!.application!.backups!.restorableAt ?? 0;
@@ -51,7 +53,8 @@ test('failing backups are not healthy, and the log is JSON', async () => {
   await member.call('add', 'a');
   await expect.poll(restorableAt, POLL).toBeGreaterThanOrEqual(writtenAt);
   expect((await member.report())!.health).toBe('healthy');
-  const [time, copy] = [new Date(await restorableAt()).toISOString(), join(member.folder, 'copy')];
+  const time = new Date(await restorableAt()).toISOString();
+  const copy = join(member.folder, 'copy');
   expect(await kontiki(['backup', 'export', location, time, copy])).toMatchObject({ code: 0 });
   const exported = new (sqlite().DatabaseSync)(copy);
   onTestFinished(() => exported.close());

@@ -79,7 +79,8 @@ test.each(IS_PROOF ? [...Array(100).keys()] : [1, 2])('seed %i', async seed => {
     const isWhole = dice.chance(0.85);
     async function* parts(): AsyncGenerator<Part> {
       for (let staged = dice.pick([0, 0, 1, 7]); staged > 0; staged--) {
-        const [number, mustLand] = [dice.between(1, count), dice.chance(0.2)];
+        const number = dice.between(1, count);
+        const mustLand = dice.chance(0.2);
         yield { pages: [changed(number)], mustLand };
         if (mustLand && successor === null)
           expect(pagesIn(state, batch, number).at(-1)).toBe(padded(next.slice(number - 1), 1)[0]);
@@ -128,7 +129,8 @@ test('a small batch is one command with the changed bytes, and a large one has f
   const writer = await world.run(claim(state));
   const page = Buffer.alloc(PAGE_SIZE, 1);
   await world.run(writer.write(batchOf(lastPart([1, page]))));
-  const [drafts, commands] = [vi.spyOn(state, 'transaction'), vi.spyOn(state, 'propose')];
+  const drafts = vi.spyOn(state, 'transaction');
+  const commands = vi.spyOn(state, 'propose');
   await world.run(writer.write(batchOf(lastPart([1, page.fill(2, 8, 10)]))));
   expect(commands.mock.calls.map(([command]) => command.length < 20)).toEqual([true]);
   expect(pagesIn(state, 2, 1)).toEqual([hexOf(page)]);

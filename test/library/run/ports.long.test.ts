@@ -20,7 +20,9 @@ const APPLICATION = `
   listen(PORT, process.env.EVERYWHERE ?? HOST);`;
 
 const inNetwork = (network: OwnNetwork, member: Member): Start => ({
-  ...{ dir: dirOf(member), file: null, before: network.enter },
+  dir: dirOf(member),
+  file: null,
+  before: network.enter,
   command: [process.execPath, '-e', APPLICATION],
 });
 
@@ -35,7 +37,9 @@ describe.runIf(isPossible)('kontiki run', { timeout: 180_000 }, () => {
       member.start({
         flags: ['--tcp', `220${n}:2222`, ...flags],
         env: {
-          ...{ HOST, MORE: `${LOCAL}:2222`, KONTIKI_SECRET: 'a-secret-for-the-tests' },
+          HOST,
+          MORE: `${LOCAL}:2222`,
+          KONTIKI_SECRET: 'a-secret-for-the-tests',
           KONTIKI_PEERS: '10.0.0.1:7001,10.0.0.2:7002,10.0.0.3:7003',
           KONTIKI_ADDRESS: `10.0.0.${n}:700${n}`,
         },
@@ -113,7 +117,9 @@ ctypes.CDLL(None).prctl(4, 0)  # PR_SET_DUMPABLE
 with socket.create_server(("0.0.0.0", 2222)): time.sleep(180)`;
     const node = cluster.members[0]!.start({
       before: [...network.enter, 'setpriv', '--bounding-set=-sys_ptrace', '--inh-caps=-sys_ptrace'],
-      ...{ command: ['python3', '-c', script], flags: ['--tcp', '22:2222'], ready: '2222' },
+      command: ['python3', '-c', script],
+      flags: ['--tcp', '22:2222'],
+      ready: '2222',
     });
     await node.logs(/failed.*listens on 0.0.0.0:2222, /);
   });
@@ -122,7 +128,8 @@ with socket.create_server(("0.0.0.0", 2222)): time.sleep(180)`;
     using network = await OwnNetwork.create();
     const start = (member: Member): Start => ({
       ...inNetwork(network, member),
-      ...{ env: { MORE: `${LOCAL}:2222` }, ready: '2222' },
+      env: { MORE: `${LOCAL}:2222` },
+      ready: '2222',
     });
     await using earlier = await Launchers.create(1, start);
     await using cluster = await Launchers.create(1, start);

@@ -173,7 +173,9 @@ describe.each(['active', 'standby'] as const)('through the %s node', entry => {
     const { url, rawHeaders, headers } = seen[0]!;
     expect([url, ...rawHeaders.slice(0, 4)]).toEqual(['/a%20b?c', 'Host', 'shop', 'x-OWN', '1']);
     expect(headers).toEqual({
-      ...{ host: 'shop', 'x-own': '1', connection: 'keep-alive' },
+      host: 'shop',
+      'x-own': '1',
+      connection: 'keep-alive',
       'x-forwarded-for': '10.0.0.1',
     });
   });
@@ -664,7 +666,8 @@ describe('the proxy', () => {
 
   test('answers 408 to a head that takes a minute, and closes a connection that stays idle', async () => {
     const { active } = await setUp();
-    const [slow, idle] = [raw(active.port, 'GET / HTT'), raw(active.port, GET)];
+    const slow = raw(active.port, 'GET / HTT');
+    const idle = raw(active.port, GET);
     await expect.poll(() => idle.received).toMatch(/ok$/);
     const now = performance.now.bind(performance);
     const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + 61_000);

@@ -115,7 +115,8 @@ describe('a start', () => {
 
 describe('a run that ends by itself', () => {
   async function crash(world: VirtualLaunchers, code = 1): Promise<Machine> {
-    const [machine, starts] = [await world.serving(), world.starts.length];
+    const machine = await world.serving();
+    const starts = world.starts.length;
     applicationOf(machine).crash(code);
     await world.until(() => world.starts.length > starts);
     return world.serving();
@@ -205,7 +206,8 @@ describe('a stop', () => {
 
   test("frees a standby's path, and ends its route and its request for the election", async () => {
     await using world = await serving();
-    const [first, [standby]] = [world.active!, world.standbys as [Machine]];
+    const first = world.active!;
+    const [standby] = world.standbys as [Machine];
     const launcher = launcherOf(standby);
     expect([standby.disk.isBlocked, launcher.uncontested]).toEqual([true, null]);
     expect(launcher.route).toMatchObject({

@@ -21,7 +21,11 @@ test('rule data-kind: a backup without a log is refused too, and the same data d
   const store = backupDirectory(location);
   const open = (dataDir: string, hasDir: boolean) =>
     joinCluster({
-      ...{ name: 'app', isolated: false, oneMachine: true, handleSignals: false, logger: {} },
+      name: 'app',
+      isolated: false,
+      oneMachine: true,
+      handleSignals: false,
+      logger: {},
       dataDir: join(folder.path, dataDir),
       machine: guardedDatabase(db => restoreRefusalOf(db, hasDir)),
       backups: { store },

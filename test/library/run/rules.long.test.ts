@@ -207,7 +207,8 @@ describe('the succession', () => {
 describe('rule ready-copy', () => {
   test('a new release takes over only when its copy is ready', async () => {
     await using world = await serving();
-    const [first, next] = [world.active!, world.standbys[0]!];
+    const first = world.active!;
+    const next = world.standbys[0]!;
     await world.stop(next);
     next.disk.followMs = 10_000;
     await world.start(next, 'v2');
@@ -370,7 +371,8 @@ describe("the user's file", () => {
 
   test('a replacement stops the application, keeps the database, and commits the file', async () => {
     await using world = await serving();
-    const [first, standby] = [world.active!, world.standbys[0]!];
+    const first = world.active!;
+    const standby = world.standbys[0]!;
     const image = [41, 1, 2, 3, 4, 5];
     standby.disk.moved.set('new.db', image);
     world.images.add(image.join());

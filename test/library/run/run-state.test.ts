@@ -61,7 +61,8 @@ test('rule data-kind: it opens only with the flag of its data, and only after a 
 test('a batch moves the pointer once, also if its transaction is repeated', async () => {
   const { state, claim } = await oneNode();
   const writer = await claim();
-  const [batches, sizes] = [[] as number[], [] as number[]];
+  const batches: number[] = [];
+  const sizes: number[] = [];
   writer.onBatch = batch => batches.push(batch);
   writer.beforePart = bytes => sizes.push(bytes);
   const transaction = state.transaction.bind(state);

@@ -30,7 +30,8 @@ async function failedRollout(world: VirtualLaunchers, machine: Machine, release:
 describe('the status', { timeout: 60_000 }, () => {
   test('a node whose epoch has ended without a quorum serves again at once, and not before', async () => {
     await using world = await serving();
-    const [active, [one, two]] = [world.active!, world.standbys as [Machine, Machine]];
+    const active = world.active!;
+    const [one, two] = world.standbys as [Machine, Machine];
     await world.kill(one);
     await world.kill(two);
     await world.clock.advance(20_000);
@@ -71,7 +72,8 @@ describe('the status', { timeout: 60_000 }, () => {
 
   test.each(['hangs', 'answers 500'])('is impaired while the application %s', async how => {
     await using world = await serving();
-    const [active, watcher] = [world.active!, world.standbys[0]!];
+    const active = world.active!;
+    const watcher = world.standbys[0]!;
     Object.assign(applicationOf(active), how === 'hangs' ? { isHung: true } : { status: 500 });
     await world.clock.advance(22_000);
     const problems = [{ name: 'APPLICATION_HANGING' }];
@@ -84,7 +86,8 @@ describe('the status', { timeout: 60_000 }, () => {
 
   test('names no active node once that node and a standby are killed', async () => {
     await using world = await serving();
-    const [active, [standby, last]] = [world.active!, world.standbys as [Machine, Machine]];
+    const active = world.active!;
+    const [standby, last] = world.standbys as [Machine, Machine];
     const before = (await reportOf(world, last)).application;
     expect(before).toMatchObject({ active: nameOf(active), since: expect.any(Number) });
     expect(before.nodes.map(({ role }) => role).sort()).toEqual(['active', 'standby', 'standby']);
@@ -136,8 +139,11 @@ describe('the status', { timeout: 60_000 }, () => {
     await world.clock.advance(120_000);
     const { application, problems } = await reportOf(world, other);
     expect(application.start).toMatchObject({
-      ...{ node: expect.stringMatching(`${machine.id}$`), release: 'slow', step: 'waiting' },
-      ...{ answer: { status: 500 }, output: ['output of slow'] },
+      node: expect.stringMatching(`${machine.id}$`),
+      release: 'slow',
+      step: 'waiting',
+      answer: { status: 500 },
+      output: ['output of slow'],
     });
     expect(problems[0]!.detail).toMatch(/^The release "slow" has been starting on .* 12\d s: 500/);
     expect(problems[0]!.advice).not.toContain('normal');
@@ -187,7 +193,8 @@ describe('the status', { timeout: 60_000 }, () => {
 
   test("counts only the application's writes, and names a file that is in most of them", async () => {
     await using world = await serving();
-    const [active, standby] = [world.active!, world.standbys[0]!];
+    const active = world.active!;
+    const standby = world.standbys[0]!;
     await world.clock.advance(70_000);
     const idle = await reportOf(world, standby);
     expect(idle.samples.slice(-3)).toMatchObject(
@@ -215,7 +222,8 @@ describe('rule chosen-node: a move of the application', { timeout: 60_000 }, () 
   test('starts it once, on the chosen node, and every node logs why', async () => {
     await using world = await serving();
     for (const asked of [0, 1, 2]) {
-      const [from, to] = [world.active!, world.standbys[asked % 2]!];
+      const from = world.active!;
+      const to = world.standbys[asked % 2]!;
       const launcher = launcherOf([from, to, world.standbys.find(one => one !== to)!][asked]!);
       const before = world.starts.length;
       world.log.length = 0;
@@ -251,7 +259,8 @@ describe('rule chosen-node: a move of the application', { timeout: 60_000 }, () 
 
   test.each(['fails', 'is lost'])('ends if the start there %s, and is not repeated', async how => {
     await using world = await serving();
-    const [active, to] = [world.active!, world.standbys[0]!];
+    const active = world.active!;
+    const to = world.standbys[0]!;
     const moved = launcherOf(active).transfer(to.id);
     moved.catch(() => {});
     await world.until(() => to.process!.site.application);

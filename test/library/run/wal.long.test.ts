@@ -325,7 +325,8 @@ while True: connect().close()`;
   });
 
   test('rule epoch-end: it notices a valid database that overwrites the file just after the WAL has begun again', async () => {
-    const [path, other] = [newFile(), newFile()];
+    const path = newFile();
+    const other = newFile();
     const { reader } = new Copy(path);
     await execute(path, "db.exec('INSERT INTO t VALUES (1, 1)')");
     await reader.checkpoint();

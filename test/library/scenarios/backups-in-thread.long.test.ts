@@ -37,7 +37,12 @@ test('a backup under load ends exactly at its index, and a new cluster starts fr
   const store = kontiki.backupDirectory(join(directory, 'backups'));
   const start = (id: number) =>
     kontiki.createNode({
-      ...{ id, peers, machine: new Indexes(), thread: true, backups: { store }, logger: {} },
+      id,
+      peers,
+      machine: new Indexes(),
+      thread: true,
+      backups: { store },
+      logger: {},
       storage: kontiki.fileStorage(join(directory, 'data', `${id}`)),
       transport: kontiki.tcpTransport(),
       requestTimeoutMs: 30_000,

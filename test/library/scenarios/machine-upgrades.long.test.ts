@@ -99,7 +99,8 @@ describe('a version that declares a new shape', () => {
     const service = new Service();
     const store = new Store().connect();
     const optionsOf = (machine: Ledger) => ({
-      ...{ anyReplicaCount: true, checkpoint: { store } },
+      anyReplicaCount: true,
+      checkpoint: { store },
       machine: machine as unknown as Sum,
     });
     const [first] = await service.start(1, optionsOf(new DeclaredShape()));

@@ -11,7 +11,10 @@ import { Prng } from '../../../src/verify/sim/time/prng.ts';
 
 vi.mock('../../../src/shared/coordination/schedules/stored/limits.ts', async original => ({
   ...(await original<object>()),
-  ...{ STORED_MAX: 10, TOTAL_BYTES_MAX: 2000, FAILED_MAX: 2, HANDLER_RUNS_MAX: 1 },
+  STORED_MAX: 10,
+  TOTAL_BYTES_MAX: 2000,
+  FAILED_MAX: 2,
+  HANDLER_RUNS_MAX: 1,
 }));
 
 const POLICIES = { timeZone: 'UTC', missed: 'run-once', crashed: 'run-again' } as const;

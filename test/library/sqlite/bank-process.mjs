@@ -25,7 +25,12 @@ const machine = sqliteMachine({
   },
 });
 const node = await createNode({
-  ...{ id, peers, machine, snapshotCount: 200, trailingEntries: 50, compareMs: 500 },
+  id,
+  peers,
+  machine,
+  snapshotCount: 200,
+  trailingEntries: 50,
+  compareMs: 500,
   thread,
   storage: fileStorage(directory),
   transport: tcpTransport(),

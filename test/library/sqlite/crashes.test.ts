@@ -20,7 +20,12 @@ async function start() {
   for (const node of cluster.nodes) await run(database(node).run(INSERT));
   await clock.advance(333);
   return {
-    ...{ clock, cluster, run, leader, follower, other },
+    clock,
+    cluster,
+    run,
+    leader,
+    follower,
+    other,
     /** Begins a transaction that stays open until commit(). */
     async hold(node: Node, options = {}) {
       let commit = () => {};

@@ -28,14 +28,12 @@ for (const side of ['client', 'server'])
   });
 
 const node = await createNode({
-  ...{
-    id,
-    peers,
-    machine: sqliteDatabase(),
-    snapshotCount: 200,
-    trailingEntries: 50,
-    compareMs: 500,
-  },
+  id,
+  peers,
+  machine: sqliteDatabase(),
+  snapshotCount: 200,
+  trailingEntries: 50,
+  compareMs: 500,
   thread,
   leaseReads,
   storage: fileStorage(directory),

@@ -199,7 +199,8 @@ describe('the file to import', { timeout: 180_000 }, () => {
     onTestFinished(() => db.close());
     db.exec('INSERT INTO t VALUES (3)');
     const copy = fileOf(readFileSync(source));
-    const [early, whole]: [string[], string[]] = [[], []];
+    const early: string[] = [];
+    const whole: string[] = [];
     await imported(copy, early);
     expect(early.at(-1)).toContain('read 2 rows in 1 tables, without a -wal file');
     copyFileSync(`${source}-wal`, `${copy}-wal`);

@@ -21,7 +21,8 @@ describe('PRAGMA legacy_alter_table', { timeout: 120_000 }, () => {
     const cluster = new BackedUpCluster([1, 2, 3]);
     await cluster.withBackup(() => cluster.startAll());
     await cluster.write(SCHEMA);
-    const [legacy, other] = [libsqlClient(cluster.sql(1)), libsqlClient(cluster.sql(1))];
+    const legacy = libsqlClient(cluster.sql(1));
+    const other = libsqlClient(cluster.sql(1));
     await legacy.executeMultiple(ON);
     const settings = [legacy, other].map(one => one.execute('PRAGMA legacy_alter_table'));
     expect((await Promise.all(settings)).map(({ rows }) => rows[0]![0])).toEqual([1, 0]);

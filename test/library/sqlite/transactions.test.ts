@@ -58,7 +58,10 @@ describe('the SQL of a transaction', { timeout: 180_000 }, () => {
     data.fill(9);
     expect(await written).toEqual({ changes: 1, lastInsertRowid: 2n ** 60n });
     expect(await db.get('SELECT id, data, 7 AS small, hex(note) AS note FROM t')).toStrictEqual({
-      ...{ id: 2n ** 60n, data: Uint8Array.of(1, 2), small: 7, note: '00C3BC' },
+      id: 2n ** 60n,
+      data: Uint8Array.of(1, 2),
+      small: 7,
+      note: '00C3BC',
     });
     expect(await db.values('SELECT a.id, b.id FROM (SELECT 1 id) a, (SELECT 2 id) b')).toEqual([
       [1, 2],

@@ -57,7 +57,9 @@ export class Contents {
       await until('the file is gone', async () => !(await this.#isOnDisk(previous)), WAIT_MS);
       this.#removed.push(previous);
     }
-    const [removable, kept, configuration] = [newText(), newText(), newText()];
+    const removable = newText();
+    const kept = newText();
+    const configuration = newText();
     this.#removable = { text: removable, file: await this.#driver.uploadRemovable(url, removable) };
     await this.#driver.configure(url, configuration);
     this.#configuration = configuration;

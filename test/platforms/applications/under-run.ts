@@ -111,11 +111,13 @@ export async function surviveUnderRun(product: Unedited, folder: string): Promis
   await product.prepare?.(urls, { project: folder, activeFolder: await activeFolder() });
   const acknowledged = new Map<string, number>();
   const failures: string[] = [];
-  let [sent, isWriting] = [0, true];
+  let sent = 0;
+  let isWriting = true;
   const writers = [1, 2].map(async () => {
     for (; isWriting; await pause(100)) {
       const inService = servers.filter(({ isInService }) => isInService);
-      const [title, server] = [`n${sent++}`, inService[sent % inService.length]];
+      const title = `n${sent++}`;
+      const server = inService[sent % inService.length];
       if (server === undefined) continue;
       await product.add(server.url, title).then(
         () => acknowledged.set(title, Date.now()),
@@ -162,7 +164,8 @@ export async function surviveUnderRun(product: Unedited, folder: string): Promis
   await progress();
   await checkAll();
 
-  const [migrations, failedInFaults] = [await countMigrations(), failures.splice(0).length];
+  const migrations = await countMigrations();
+  const failedInFaults = failures.splice(0).length;
   await contents?.change(urls[2]!);
   Object.assign(variables, { KONTIKI_RELEASE: 'second', RELEASE_DIR: folder });
   for (const server of servers) {

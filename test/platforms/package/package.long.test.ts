@@ -231,8 +231,12 @@ test('a service that is bundled as CommonJS keeps its data on a disk, with and w
   const bundle = join(folder, 'bundle');
   await build({
     entryPoints: { service: program(text, 'service.cjs'), thread: 'kontiki/thread' },
-    ...{ bundle: true, platform: 'node', format: 'cjs', logLevel: 'error' },
-    ...{ absWorkingDir: folder, outdir: bundle },
+    bundle: true,
+    platform: 'node',
+    format: 'cjs',
+    logLevel: 'error',
+    absWorkingDir: folder,
+    outdir: bundle,
   });
   writeFileSync(join(bundle, 'package.json'), '{ "type": "commonjs" }');
   const { stdout } = await run(process.execPath, [join(bundle, 'service.js')], { cwd: folder });

@@ -54,7 +54,10 @@ export async function buildUploads(project: string, images: string): Promise<voi
   await build({
     entryPoints: [await buildReleased(LAST_RELEASE, 'cli/main')],
     outfile: join(project, 'released/main.mjs'),
-    ...{ bundle: true, format: 'esm', platform: 'node', external: ['@aws-sdk/*', 'lmdb'] },
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    external: ['@aws-sdk/*', 'lmdb'],
     banner: { js: "const require = process.getBuiltinModule('module').createRequire('/app/');" },
   });
   for (const [at, end] of [RELEASED, ''].entries()) {

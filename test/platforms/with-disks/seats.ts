@@ -51,7 +51,8 @@ export async function liveAsSeats(lab: Lab, project: string) {
       await seats.kubectl('delete', 'pod', 'seats-0', 'seats-2');
     };
     await emptyOthers();
-    const [deleteClaims, recover] = ['kubectl delete pvc', 'pvc data-shop-0 data-shop-2'];
+    const deleteClaims = 'kubectl delete pvc';
+    const recover = 'pvc data-shop-0 data-shop-2';
     await manual(recover, { VALUE: 'seats-1', [deleteClaims]: `# ${deleteClaims}` });
     const VALUE = await eventually('the loss is reported', async () => {
       const log = await manual('kubectl logs NAME', { NAME: 'seats-1' }).catch(() => '');

@@ -38,9 +38,13 @@ export class DiskService<M extends AnyStateMachine> implements AsyncDisposable {
   options(i: number, size = 3) {
     const write = (text: string) => void this.log.push(text);
     return {
-      ...{ name: 'orders', machine: this.#machine(), dataDir: join(this.folder, `${i}`) },
-      ...{ peers: this.addresses.slice(0, size), address: this.addresses[i]! },
-      ...{ secret: 'the secret of this service', logger: { warn: write, error: write } },
+      name: 'orders',
+      machine: this.#machine(),
+      dataDir: join(this.folder, `${i}`),
+      peers: this.addresses.slice(0, size),
+      address: this.addresses[i]!,
+      secret: 'the secret of this service',
+      logger: { warn: write, error: write },
       ...this.more,
     };
   }

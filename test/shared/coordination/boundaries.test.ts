@@ -64,7 +64,9 @@ test('calendars give the times that a search of each second gives', () => {
   const all = Array.from({ length: 100 }, (_, i) => 5000 * i);
   const near = () => 5000 * dice.between(1, 30) + dice.pick([-1000, 0, 1000]);
   for (let i = 0; i < 60; i++) {
-    const [from, until, countMax] = [near(), near(), dice.pick([1, 3, 100])];
+    const from = near();
+    const until = near();
+    const countMax = dice.pick([1, 3, 100]);
     for (const calendar of calendars)
       expect([calendar.next(from), calendar.newest(countMax, from, until)]).toEqual([
         all.find(time => time > from),
@@ -88,7 +90,8 @@ test.each([
   [10_000, 1],
 ])('%i missed due times cost at most nine steps, and %i searches backwards', (count, searches) => {
   const slow = intervalCalendar(1000);
-  const [next, newest] = [vi.spyOn(slow, 'next'), vi.spyOn(slow, 'newest')];
+  const next = vi.spyOn(slow, 'next');
+  const newest = vi.spyOn(slow, 'newest');
   expect(withCache(slow).newest(1, 0, 1000 * count)).toEqual([1000 * count]);
   expect([next.mock.calls.length, newest.mock.calls.length]).toEqual([9, searches]);
 });
@@ -105,7 +108,8 @@ test.each([
   [3_600_000, false],
   [3_600_001, true],
 ])('a clock that is set back by %i ms restarts a schedule: %s', (backMs, restarts) => {
-  const [until, now] = [10_000_000, 10_000_000 - backMs];
+  const until = 10_000_000;
+  const now = 10_000_000 - backMs;
   const schedule = scheduleOf('run-once', until, []);
   expect(isBehind(schedule, Infinity, now)).toBe(restarts);
   expect(dueCommand(schedule, { name: 'job', term: 1, now }, null).until).toBe(
@@ -139,7 +143,8 @@ test('each policy for missed due times keeps the runs that it promises', () => {
 
 test('the periodic checks skip a table at rest, and notice its next change', async () => {
   const cluster = new LogCluster();
-  const [leader, node] = [cluster.add(), cluster.add()];
+  const leader = cluster.add();
+  const node = cluster.add();
   const handle = node.schedules.add('job', '0 1 * * *', () => {});
   await cluster.advanceTo(40_000);
   const registered = vi.spyOn(leader.tables.schedules, 'registered');

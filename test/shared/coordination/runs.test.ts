@@ -23,7 +23,9 @@ const untilAborted: Work = ({ signal }) =>
 function start(isStepwise = false, options: Parameters<LogCluster['add']>[0] = {}) {
   const cluster = new LogCluster();
   cluster.isStepwise = isStepwise;
-  const [leader, a, b] = [cluster.add(), cluster.add(options), cluster.add(options)];
+  const leader = cluster.add();
+  const a = cluster.add(options);
+  const b = cluster.add(options);
   /** Each start as `time node due attempt`. */
   const runs: string[] = [];
   const schedule = (
@@ -59,14 +61,16 @@ describe('A run', () => {
     const run = { key: KEY, due: new Date(5000), attempt: 1 };
     const startedAt = new Date(5000);
     expect(await info()).toEqual({
-      ...{
-        name: 'job',
-        cron: ONCE.cron,
-        timeZone: 'UTC',
-        missed: 'run-once',
-        crashed: 'run-again',
-      },
-      ...{ isPaused: false, next: new Date(3_605_000), waiting: 0, retry: null, last: null },
+      name: 'job',
+      cron: ONCE.cron,
+      timeZone: 'UTC',
+      missed: 'run-once',
+      crashed: 'run-again',
+      isPaused: false,
+      next: new Date(3_605_000),
+      waiting: 0,
+      retry: null,
+      last: null,
       running: {
         ...run,
         node: 2,
@@ -243,8 +247,16 @@ describe('A run that fails', () => {
     expect(runs).toEqual(['5000 2 5000 1', '6020 2 5000 2', '8040 2 5000 3', '11060 2 5000 4']);
     expect(errors).toEqual([1, 2, 3, 4].map(attempt => `${attempt} no luck`));
     expect((await history())[0]).toEqual({
-      ...{ key: KEY, due: new Date(5000), attempt: 4, outcome: 'failed', isManual: false },
-      ...{ startedAt: new Date(11_060), durationMs: 0, node: 2, host: 'pod-2', error: 'no luck' },
+      key: KEY,
+      due: new Date(5000),
+      attempt: 4,
+      outcome: 'failed',
+      isManual: false,
+      startedAt: new Date(11_060),
+      durationMs: 0,
+      node: 2,
+      host: 'pod-2',
+      error: 'no luck',
     });
     expect(await info()).toMatchObject({
       waiting: 0,
@@ -456,7 +468,8 @@ describe('A node', () => {
 
   test('that reloads a module replaces the function, and proposes only a changed definition', async () => {
     const { cluster, a, schedule } = start();
-    const [replaced, calls]: [string[], string[]] = [[], []];
+    const replaced: string[] = [];
+    const calls: string[] = [];
     a.schedules.onReplaced = what => replaced.push(what);
     for (const timeZone of ['UTC', 'UTC', 'Europe/Berlin']) {
       schedule(a, { timeZone }, () => calls.push(timeZone));

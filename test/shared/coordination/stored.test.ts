@@ -24,7 +24,9 @@ const hang = () => new Promise(() => {});
 
 function start() {
   const cluster = new LogCluster();
-  const [leader, a, b] = [cluster.add(), cluster.add(), cluster.add()];
+  const leader = cluster.add();
+  const a = cluster.add();
+  const b = cluster.add();
   /** Each start as `time node id data`. */
   const runs: string[] = [];
   const handle = (node: LogNode, work: () => unknown = () => {}, name = 'mail', options = {}) =>
@@ -324,7 +326,9 @@ describe('The arguments', () => {
     ['2030-01-31t09:00:00z', '2030-01-31T09:00:00.000Z'],
   ])('take %j as the time %s', (at, time) => {
     expect(parsed({ at })).toEqual({
-      ...{ do: 'upsert', name: 'x', stored: { handler: 'mail' } },
+      do: 'upsert',
+      name: 'x',
+      stored: { handler: 'mail' },
       definition: {
         cron: `@at ${time}`,
         timeZone: 'UTC',
@@ -379,8 +383,12 @@ describe('The arguments', () => {
     expect(parsed(given, 'i'.repeat(400)).stored.options).toEqual(options);
     expect(() => parsed(given, '')).toThrow('the id');
     expect(parsePolicy('x', { cron: '* * * * *' }, ENVIRONMENT)).toMatchObject({
-      ...{ ttlMs: 10_000, drainMs: null, timeoutMs: null },
-      ...{ retries: 0, retryDelayMs: 1000, retryDelayMaxMs: 3_600_000 },
+      ttlMs: 10_000,
+      drainMs: null,
+      timeoutMs: null,
+      retries: 0,
+      retryDelayMs: 1000,
+      retryDelayMaxMs: 3_600_000,
     });
     expect(
       parsePolicy('x', { everyMs: 1000, retryDelayMs: 4e6 }, ENVIRONMENT).retryDelayMaxMs,

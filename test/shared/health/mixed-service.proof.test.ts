@@ -29,7 +29,11 @@ async function startService() {
     const log: string[] = [];
     const write = (text: string) => void log.push(text);
     const node = await kit.createNode({
-      ...{ name, checkpoint, foundersMin: 1, electionMs: 3000, address: relay.endpoint },
+      name,
+      checkpoint,
+      foundersMin: 1,
+      electionMs: 3000,
+      address: relay.endpoint,
       instances: () => addresses,
       transport: kit.tcpTransport({ listen: listener, tls }),
       logger: { info: write, warn: write, error: write },

@@ -381,7 +381,8 @@ test("the mistakes of a state machine's program", async () => {
     get machine() {
       const { commandVersion, result } = program;
       return objectMachine({
-        ...{ commandVersion, state: { value: null as unknown } },
+        commandVersion,
+        state: { value: null as unknown },
         versionOf: ({ type }) => (type === 'newer' ? 2 : 1),
         commands: {
           newer: () => result,

@@ -29,8 +29,12 @@ const entry = (key: string, value: Uint8Array): BoltEntry => ({ key: Buffer.from
 /** Three keys with many versions, enough for a branch page. */
 const CHANGES = Array.from({ length: 60 }, (_, i): BoltEntry => {
   const kv = {
-    ...{ key: Buffer.from(`key${i % 3}`), value: Buffer.alloc(40), lease: BigInt(i % 2) },
-    ...{ createRevision: 2 + (i % 3), modRevision: 2 + i, version: 1 + Math.floor(i / 3) },
+    key: Buffer.from(`key${i % 3}`),
+    value: Buffer.alloc(40),
+    lease: BigInt(i % 2),
+    createRevision: 2 + (i % 3),
+    modRevision: 2 + i,
+    version: 1 + Math.floor(i / 3),
   };
   return { key: encodeRevision({ main: 2 + i, sub: 0 }), value: toBytes(encodeKeyValue, kv) };
 });

@@ -47,7 +47,8 @@ describe("the sandbox's timing (§5.6)", () => {
   /** Counts the elections that are won in ten seconds, and the last term. */
   function elections(change: Partial<Settings>): { won: number; term: number } {
     const open = new Player({ settings: { ...sandbox, ...change }, acts: [] }, Raft);
-    const [won, terms] = [new Set<number>(), [0]];
+    const won = new Set<number>();
+    const terms = [0];
     for (let n = 1; open.go(n).frame.at < 10_000; n++) {
       const { now } = open.shown.steps.at(-1)!;
       if (now?.role === 'leader') won.add(now.term);

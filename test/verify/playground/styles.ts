@@ -26,7 +26,10 @@ const clock = '2026/03/05 14:02:11.000241';
 function dump(line: (s: State, words: string) => string): Style {
   const of = (words: string) => (s: State) => line(s, words);
   return {
-    ...{ campaign: of('timeout'), lead: of('majority'), append: of('stored'), commit: of('moved') },
+    campaign: of('timeout'),
+    lead: of('majority'),
+    append: of('stored'),
+    commit: of('moved'),
     vote: s => line(s, `vote for ${s.vote}`),
     refuse: (s, term) => line(s, `rejects RequestVote {Term:${term} CandidateId:2}`),
   };

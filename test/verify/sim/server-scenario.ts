@@ -16,12 +16,22 @@ import { Process } from '../../../src/verify/sim/time/process.ts';
 import { World } from '../../../src/verify/sim/time/world.ts';
 
 export const BACKUPS: BackupConfig = {
-  ...{ dir: BACKUP_MOUNT, restores: true, choices: {}, keep: 1 },
-  ...{ schedule: { kind: 'interval', ms: 5000 }, command: null, commandTimeoutMs: 1000 },
+  dir: BACKUP_MOUNT,
+  restores: true,
+  choices: {},
+  keep: 1,
+  schedule: { kind: 'interval', ms: 5000 },
+  command: null,
+  commandTimeoutMs: 1000,
 };
 const CHART: Partial<ServerConfig> = {
-  ...{ autoRepair: true, autoMembers: true, walDir: '', rootPasswordFile: null, retention: null },
-  ...{ backup: BACKUPS, memberProof: { secret: 'a secret', scope: 'prod' } },
+  autoRepair: true,
+  autoMembers: true,
+  walDir: '',
+  rootPasswordFile: null,
+  retention: null,
+  backup: BACKUPS,
+  memberProof: { secret: 'a secret', scope: 'prod' },
 };
 
 function setUp(nodes: number, seed: number, config: Partial<ServerConfig>) {
@@ -30,7 +40,11 @@ function setUp(nodes: number, seed: number, config: Partial<ServerConfig>) {
   const control = Object.assign(new Process(world, 0, 0), { requests: 1 });
   const lines: string[] = [];
   const context = {
-    ...{ seed, plan, world, control, judge: new Judge(world) },
+    seed,
+    plan,
+    world,
+    control,
+    judge: new Judge(world),
     network: new PeerNetwork(world, new Prng(seed), plan),
     log: (source: string, text: string) => void lines.push(`${world.nowMs} ${source}: ${text}`),
   };
@@ -39,7 +53,10 @@ function setUp(nodes: number, seed: number, config: Partial<ServerConfig>) {
   main.configure({ ...CHART, ...config });
   watchBackups(platform);
   return {
-    ...{ platform, main, context, lines },
+    platform,
+    main,
+    context,
+    lines,
     pass: (ms: number) => sleep(context, ms),
     until: async (holds: () => unknown) =>
       expect(await until(context, () => Boolean(holds()), 60_000), `${holds}`).toBe(true),

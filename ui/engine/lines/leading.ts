@@ -78,7 +78,8 @@ function isOwnEvent({ before, after, server }: Mention): boolean {
   const words = before.replace(VALUES, ' ').replace(LABELS, ' ');
   const end = [...words.matchAll(CLAUSE_END)].at(-1);
   const at = end === undefined ? 0 : end.index + end[0].length;
-  const [earlier, clause] = [words.slice(0, at), words.slice(at)];
+  const earlier = words.slice(0, at);
+  const clause = words.slice(at);
   const later = after.replace(VALUES, ' ');
   if (!WITHOUT_SUBJECT.test(clause) || DENIED_LATER.test(later)) return false;
   // A server may quote another one after a colon.

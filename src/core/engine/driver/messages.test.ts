@@ -151,7 +151,8 @@ test.each([
 
 test('the calls become these inputs of the core', async () => {
   const { clock, core, driver } = await scriptedDriver({ raft: { entryBytesMax: 1 } });
-  const [data, none] = [encode('a'), encode('')];
+  const data = encode('a');
+  const none = encode('');
   const meta = { last: ORIGIN, config: VOTERS, configIndex: 0 };
   driver.proposeAsLeader(data);
   driver.bootstrap(VOTERS, data);

@@ -40,13 +40,11 @@ const UNDECIDED = { kind: 'undecided', why: 'foreign', candidates: [], toIgnore:
 /** @param answers Those of nodes 2, 3 and so on. The others are silent. */
 function empty(answers: (Introduction | null)[], more: Partial<EmptyFacts> = {}): StartFacts {
   return {
-    ...{
-      directory: 'empty',
-      settings,
-      goal: 'bootstrap',
-      lookup: { kind: 'none' },
-      waitedMs: 9000,
-    },
+    directory: 'empty',
+    settings,
+    goal: 'bootstrap',
+    lookup: { kind: 'none' },
+    waitedMs: 9000,
     answers: new Map(answers.flatMap((answer, i) => (answer ? [[i + 2, answer]] : []))),
     problems: new Map([2, 3, 4, 5].map(id => [id, { problem: 'refused' }])),
     isListOutdated: undefined,

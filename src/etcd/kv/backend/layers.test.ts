@@ -38,7 +38,8 @@ test('a tree that grows to three levels and is emptied equals a map, and so do i
   }
   for (const [copy, expected] of copies) {
     equal(copy.size, expected.size);
-    const [from, to] = [dice.between(0, 3000), dice.pick([null, dice.between(3000, 6000)])];
+    const from = dice.between(0, 3000);
+    const to = dice.pick([null, dice.between(3000, 6000)]);
     const cursorOf = () => copy.cursor(keyOf(from), to === null ? null : keyOf(to));
     const found = [];
     for (const cursor = cursorOf(); cursor.next();)
@@ -55,8 +56,10 @@ test('a tree that grows to three levels and is emptied equals a map, and so do i
 });
 
 function checkView(dice: Dice, view: View, model: ReadonlyMap<number, number>): void {
-  const [n, end] = [dice.between(0, 30), dice.pick([null, dice.between(0, 30)])];
-  const [from, to] = [keyOf(n), end === null ? null : keyOf(end)];
+  const n = dice.between(0, 30);
+  const end = dice.pick([null, dice.between(0, 30)]);
+  const from = keyOf(n);
+  const to = end === null ? null : keyOf(end);
   const expected = entriesIn(model, n, end);
   for (const value of [view.get(Table.LIVE, from), view.peek(Table.LIVE, from)])
     equal(value && numberOf(value), model.get(n));

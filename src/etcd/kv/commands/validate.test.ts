@@ -169,7 +169,8 @@ describe('random nested transactions', () => {
   test('are refused exactly if some outcome puts a key twice', () => {
     for (let i = 0; i < 300; i++) {
       const leaf = () => put(dice.pick([...'abcdefgh']));
-      const [success, failure] = [drawOps(2, leaf), drawOps(2, leaf)];
+      const success = drawOps(2, leaf);
+      const failure = drawOps(2, leaf);
       const repeats = pathsOf([nested(success, failure)]).some(
         path => new Set(path.map(op => op?.kind === 'put' && op.put.key[0])).size < path.length,
       );

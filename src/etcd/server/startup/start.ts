@@ -52,7 +52,10 @@ export async function startServerMember(
   let initial: InitialCluster | null = null;
   let settingsError: ConfigError | undefined;
   return startMember({
-    ...{ ...options, clock, log, random: host.random },
+    ...options,
+    clock,
+    log,
+    random: host.random,
     onAdvice: logger.advise,
     words: wordsFor(config, String),
     autoRepair: config.autoRepair,

@@ -13,7 +13,8 @@ afterAll(() => rmSync(root, { recursive: true }));
 test.each(['dist/data', '.next/standalone/data', 'build'])(
   '%s is refused until it has data',
   path => {
-    const [dataDir, warn] = [join(project, path), vi.fn()];
+    const dataDir = join(project, path);
+    const warn = vi.fn();
     expect(() => checkOutsideBuild(dataDir, warn)).toThrow('the next build may delete');
     mkdirSync(dataDir, { recursive: true });
     expect(() => checkOutsideBuild(dataDir, warn)).toThrow('the next build may delete');

@@ -26,7 +26,8 @@ export function checkOutsideBuild(absoluteDataDir: string, warn: (text: string) 
 }
 
 function buildFolderOf(path: string): string | null {
-  const [parent, name] = [dirname(path), basename(path)];
+  const parent = dirname(path);
+  const name = basename(path);
   if (parent === path) return null;
   const isOutput =
     TOOL_FOLDERS.includes(name) ||

@@ -10,8 +10,12 @@ export function memberOptionsOf(service: string, { self, declared }: DiskMembers
   const peers = Object.fromEntries((declared ?? [self]).map(({ id, address }) => [id, address]));
   const hasPeers = declared !== null;
   return {
-    ...{ id: self.id, name: self.name, peers, clusterId: idOfName(service) },
-    ...{ rejoin: hasPeers, autoRepair: hasPeers },
+    id: self.id,
+    name: self.name,
+    peers,
+    clusterId: idOfName(service),
+    rejoin: hasPeers,
+    autoRepair: hasPeers,
   };
 }
 

@@ -52,7 +52,12 @@ export async function openOnDisk(
   const { address: _, ...shared } = nodeOptionsOf(options);
   const { members, settings } = await diskSetUp(options, planned);
   const all = {
-    ...{ machine: noMachine(), ...shared, ...settings, logger, refuseEmptyCluster, drainMs },
+    machine: noMachine(),
+    ...shared,
+    ...settings,
+    logger,
+    refuseEmptyCluster,
+    drainMs,
     ...(runJobs !== undefined && { runJobs }),
   } as OpenOptions<AnyStateMachine>;
   if (recoverFrom !== undefined) await recoverAtStart(recoverFrom, members, dataDir!, all);

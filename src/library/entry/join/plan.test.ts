@@ -182,9 +182,14 @@ test('a variable that nobody reads is named in a warning or refusal, without its
 
 test('the variables of Kubernetes, of commands and of tests cause no warning', () => {
   const { warnings } = plan({
-    ...{ ...LAPTOP, KONTIKI_ENDPOINTS: 'a:1', KONTIKI_SEED: '1', KONTIKI_EMPTY: '' },
-    ...{ KONTIKI_SERVICE_HOST: '10.0.0.1', KONTIKI_APP_SERVICE_PORT_HTTP: '80' },
-    ...{ KONTIKI_PORT: 'tcp://10.0.0.1:80', KONTIKI_PORT_80_TCP_ADDR: '10.0.0.1' },
+    ...LAPTOP,
+    KONTIKI_ENDPOINTS: 'a:1',
+    KONTIKI_SEED: '1',
+    KONTIKI_EMPTY: '',
+    KONTIKI_SERVICE_HOST: '10.0.0.1',
+    KONTIKI_APP_SERVICE_PORT_HTTP: '80',
+    KONTIKI_PORT: 'tcp://10.0.0.1:80',
+    KONTIKI_PORT_80_TCP_ADDR: '10.0.0.1',
   });
   expect(warnings).toEqual([]);
   expect(

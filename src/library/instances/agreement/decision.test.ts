@@ -8,8 +8,16 @@ type Member = Partial<Report> & { state?: number; results?: number; refusals?: n
 /** The members are numbered from the oldest, which leads. Each has its own state unless it names one. */
 function reportsOf(members: readonly Member[]): Report[] {
   return members.map(({ state, results = 0, refusals = 0, ...rest }, i) => ({
-    ...{ node: i + 1, since: i, isLeader: i === 0, version: 1, readableFrom: 1, code: 0 },
-    ...{ answered: Answered.NOTHING, wasRead: false, isOutvoted: false, isLeaving: false },
+    node: i + 1,
+    since: i,
+    isLeader: i === 0,
+    version: 1,
+    readableFrom: 1,
+    code: 0,
+    answered: Answered.NOTHING,
+    wasRead: false,
+    isOutvoted: false,
+    isLeaving: false,
     print: { results, refusals, migration: 0, shape: 0, parts: [['state', state ?? i + 1, 0]] },
     ...rest,
   }));

@@ -153,7 +153,11 @@ export class StoreRoute {
     const { store, timeoutMs = CHECKPOINT_DEFAULTS.timeoutMs } = checkpoint;
     const limit = () => new TimeLimit(clock, timeoutMs, this.#stopped.signal, 'checkpoint');
     return new Standby({
-      ...{ ...this.#parts, journal, mailboxes, version: CLIENT_VERSION, machine: this.#machine },
+      ...this.#parts,
+      journal,
+      mailboxes,
+      version: CLIENT_VERSION,
+      machine: this.#machine,
       readCheckpoint: needsImage => readCheckpoint({ store, clock, service }, limit(), needsImage),
       events: { ...events, applied() {}, restored: () => this.#copyTables() },
       hasState: () => this.#hasTables,

@@ -10,7 +10,11 @@ test('calls wait in order while a new replica would refuse them as overloaded', 
   const sent = [] as number[];
   const isCatchingUp = vi.fn(() => true);
   const calls = new GuestCalls({
-    ...{ clock, isCatchingUp, birth: 1, requestTimeoutMs: 5000, entryBytesMax: 100 },
+    clock,
+    isCatchingUp,
+    birth: 1,
+    requestTimeoutMs: 5000,
+    entryBytesMax: 100,
     links: { isUp: () => true, post() {} },
     guest: { leader: NO_NODE, index: 0 },
     driver: { ...callerOf(({ data }) => void sent.push(...data)), whenApplied() {} },

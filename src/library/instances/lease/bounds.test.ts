@@ -41,7 +41,8 @@ test.each(
   async (requestMs, answerMs, messageMs) => {
     const clock = stormClock();
     let stored: Stored | null = null;
-    let [savesLeft, savedAt] = [3, NaN];
+    let savesLeft = 3;
+    let savedAt = NaN;
     const save = (lease: Stored) => {
       if (lease.revision !== (stored?.revision ?? 0) + 1) return false;
       stored = lease;
@@ -69,13 +70,11 @@ test.each(
       const core = new LeaseCore({ ...leaseTimes(DURATION_MS), ...names, id });
       const ignored = () => {};
       const host = new LeaseHost({
-        ...{
-          changed: ignored,
-          loading: ignored,
-          storeLostData: ignored,
-          log: ignored,
-          alarm: ignored,
-        },
+        changed: ignored,
+        loading: ignored,
+        storeLostData: ignored,
+        log: ignored,
+        alarm: ignored,
         clock,
         store: store as CheckpointStore,
         durationMs: DURATION_MS,

@@ -32,7 +32,12 @@ export async function openClient<M extends AnyStateMachine>(
     // A directory lists only the instances of this machine, and the service may run elsewhere.
     const mayUseStore = source.register && options.checkpoint?.store.sendMessage;
     const parts = {
-      ...{ id, service, clock, log, entryBytesMax, source },
+      id,
+      service,
+      clock,
+      log,
+      entryBytesMax,
+      source,
       checkpoint: mayUseStore ? options.checkpoint : undefined,
       transport: new PeerPort(options.transport).create(request),
       requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,

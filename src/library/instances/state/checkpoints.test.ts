@@ -24,7 +24,12 @@ test('a wait for the running save ends with it, also if it began while a conflic
     },
   };
   const host = {
-    ...{ clock, machine, service: 's', log() {}, alarm() {}, raiseTokens() {} },
+    clock,
+    machine,
+    service: 's',
+    log() {},
+    alarm() {},
+    raiseTokens() {},
     cluster: () => ({ cluster: 1, formats: 7 }),
     holdsLease: () => true,
     saving: () => () => {},

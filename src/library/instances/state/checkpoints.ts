@@ -372,7 +372,11 @@ export class Checkpoints {
       const blocks = writeBackup({ ...header, time, service }, paced(image(), clock), journal);
       const { cluster, index, generation } = header;
       const checkpoint: InstanceCheckpoint = {
-        ...{ cluster, index, generation, createdAt: new Date(time), isCurrent: false },
+        cluster,
+        index,
+        generation,
+        createdAt: new Date(time),
+        isCurrent: false,
         async *[Symbol.asyncIterator]() {
           for await (const block of blocks) {
             length += block.length;

@@ -4,8 +4,11 @@ import { misdatedBackups } from './dates.ts';
 
 const DAY = 86_400_000;
 const backup = (day: number, cluster = 1, lineage: Lineage | null = null) => ({
-  ...{ id: `${day}`, position: 0, time: day * DAY },
-  ...{ cluster, lineage },
+  id: `${day}`,
+  position: 0,
+  time: day * DAY,
+  cluster,
+  lineage,
 });
 const misdated = (...backups: ReturnType<typeof backup>[]) =>
   [...misdatedBackups(backups, 10 * DAY).keys()].map(({ id }) => Number(id));

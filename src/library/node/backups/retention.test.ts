@@ -22,8 +22,13 @@ class Location {
   backups: CatalogBackup[] = [];
   records: LineageRecord[] = [];
   lineage: LineageRecord = {
-    ...{ version: 1, token: 1, cluster: 1, index: 0 },
-    ...{ voters: VOTERS, predecessors: [], isRehearsal: false },
+    version: 1,
+    token: 1,
+    cluster: 1,
+    index: 0,
+    voters: VOTERS,
+    predecessors: [],
+    isRehearsal: false,
   };
   ignored: number[] = [];
   #position = 0;

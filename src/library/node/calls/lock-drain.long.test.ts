@@ -108,7 +108,8 @@ test.each(seedsIn(seedRange({ ci: '1-15', proof: '1-300' })))(
     const rounds: Promise<void>[] = [];
     let openRounds = 0;
     for (let n = between(0, 3); n > 0; n--) {
-      const [beforeMs, lockedMs] = [between(500, 2000), between(100, 500)];
+      const beforeMs = between(500, 2000);
+      const lockedMs = between(100, 500);
       const work = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
         while (!signal.aborted) {
           openRounds += 1;

@@ -254,7 +254,8 @@ export function contentOf(data: Uint8Array): Content {
   if (kind === STAMPED)
     return wrapped(data, reader, { stamp: { time: reader.varint(), seed: reader.u32() } });
   if (kind === WIDE_STAMPED || kind === GUARDED_STAMPED) {
-    const [time, seed] = [reader.varint(), reader.u32()];
+    const time = reader.varint();
+    const seed = reader.u32();
     const extraSeed = [reader.u32(), reader.u32(), reader.u32()] as const;
     const stamp: Stamp =
       kind === WIDE_STAMPED

@@ -27,7 +27,8 @@ export function assembleNode<M extends AnyStateMachine>(inputs: NodeInputs<M>): 
   const catchUp = () => access.read(() => null);
 
   consistency.attach({
-    ...{ machine, replica },
+    machine,
+    replica,
     serviceStatus: () => monitoring.serviceStatus(),
     serviceChanged: refusal => coordination.serviceChanged(refusal),
   });
@@ -40,23 +41,34 @@ export function assembleNode<M extends AnyStateMachine>(inputs: NodeInputs<M>): 
   });
   const backups = new Backups({
     ...common,
-    ...{ settings: inputs.backups, dueTimes: core.backupTimes, skipCommands, access },
+    settings: inputs.backups,
+    dueTimes: core.backupTimes,
+    skipCommands,
+    access,
     checkGivesCopies: () => consistency.checkGivesCopies(),
   });
   const writer = writerFor({
     ...common,
-    ...{ ...timing, commands, propose, stamp, nameOf, catchUp },
+    ...timing,
+    commands,
+    propose,
+    stamp,
+    nameOf,
+    catchUp,
     lockRequests: () => coordination.locks.requestCount,
     checkServes: () => consistency.checkServes(),
   });
   const turns = snapshotTurns({
     ...common,
-    ...{ electionMs: timing.electionMs, catchUp },
+    electionMs: timing.electionMs,
+    catchUp,
     lock: (name, options) => coordination.locks.lock(name, options),
   });
   const monitoring = new Monitoring({
     ...common,
-    ...{ meter, backups, coordination },
+    meter,
+    backups,
+    coordination,
     sources: [
       backups,
       consistency,

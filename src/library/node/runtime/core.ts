@@ -70,7 +70,10 @@ export function assembleCore<M extends AnyStateMachine>(inputs: NodeInputs<M>): 
     machine.tables.agreement?.recordRead(),
   );
   const settings: MachineSettings = {
-    ...{ log, skipCommands, devChecks: checks.devChecks, ...consistency.machineSettings },
+    log,
+    skipCommands,
+    devChecks: checks.devChecks,
+    ...consistency.machineSettings,
     now: () => clock.now(),
     endOfTurn: run => clock.endOfTurn(run),
     recentChanges: isAsked =>
@@ -122,7 +125,22 @@ export function assembleCore<M extends AnyStateMachine>(inputs: NodeInputs<M>): 
   const readTables = <R>(query: () => R, options: CallOptions = {}) =>
     access.readOn(reader, query, options);
   return {
-    ...{ parts, state, machine, replica, consistency, migrator, meter, forgottenKeys, backupTimes },
-    ...{ command, commands, propose, access, readTables, stamp, changes, changeEvents },
+    parts,
+    state,
+    machine,
+    replica,
+    consistency,
+    migrator,
+    meter,
+    forgottenKeys,
+    backupTimes,
+    command,
+    commands,
+    propose,
+    access,
+    readTables,
+    stamp,
+    changes,
+    changeEvents,
   };
 }

@@ -43,7 +43,11 @@ export function inspectorOf<M extends AnyStateMachine>(
   { clock, log, failed, warn }: NodeBasics,
 ): Inspector {
   return {
-    ...{ clock, log, warn, logError: failed, maps: machine.maps },
+    clock,
+    log,
+    warn,
+    logError: failed,
+    maps: machine.maps,
     appliedIndex: () => machine.applied.index,
     statuses: () => replica.statuses.all(),
     clusterReport: () => monitoring.clusterReport(),

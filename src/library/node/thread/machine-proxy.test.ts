@@ -5,7 +5,8 @@ import { MachineProxy } from './machine-proxy.ts';
 import type { RpcChannel } from './rpc.ts';
 import type { SnapshotStreams } from './snapshot-stream.ts';
 
-const [ONE, TWO] = [Uint8Array.of(1), Uint8Array.of(2)];
+const ONE = Uint8Array.of(1);
+const TWO = Uint8Array.of(2);
 
 /** A proxy whose machine answers `restore` with `inSnapshot`, and `reset` with no names. */
 function proxyOf(inSnapshot: Names = new Map()) {
@@ -35,10 +36,8 @@ test('a name that a commit deletes is gone, so an ended session is not loaded ag
 // The thread builds its tables of locks and schedules from these reports.
 test('each state that replaces the previous one is reported with its names', async () => {
   const { proxy, reported } = proxyOf(new Map([['new', TWO]]));
-  const [loaded, received] = [
-    { index: 3, term: 1 },
-    { index: 9, term: 2 },
-  ];
+  const loaded = { index: 3, term: 1 };
+  const received = { index: 9, term: 2 };
   proxy.begin(loaded, new Map([['old', ONE]]));
   await proxy.restore(received, noContent());
   expect([proxy.applied, [...proxy.bookkeeping('')]]).toEqual([received, [['new', TWO]]]);

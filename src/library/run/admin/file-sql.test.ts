@@ -10,7 +10,8 @@ const ENDLESS = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)
 
 test('a read ends where its rows are cut off, and a write runs to its end', async () => {
   const folder = testDirectory();
-  const [path, copy] = [join(folder, 'data.db'), join(folder, 'copy.db')];
+  const path = join(folder, 'data.db');
+  const copy = join(folder, 'copy.db');
   writeFileSync(path, '');
   const gate = { arrive: () => 0, pass: () => null };
   const launcher = { route: { gate, requests: new OpenRequests() } } as unknown as Launcher;

@@ -47,7 +47,8 @@ export function* updateCopy(copy: Copy, from: number, news: News, stored: Stored
 /** A renamed file waits in a folder beside the copy, because its new name may not be free yet. */
 function* changeNames({ root, tree }: Copy, news: News, changed: Changed): Steps {
   const pool = `${root}-moving`;
-  const [placed, pooled] = [[] as number[], new Set<number>()];
+  const placed: number[] = [];
+  const pooled = new Set<number>();
   const leftFolders: Path[] = [];
   for (const [id, entry] of news) {
     const item = tree.items.get(id);
@@ -98,10 +99,8 @@ function* writeBlocks(copy: Copy, from: number, stored: StoredPages, changed: Ch
     for (let key: RowKey = { batch: from, number: LAST_NUMBER }; ;) {
       const rows = stored.rowsAfter(key);
       for (const { number, bytes } of rows) {
-        const [item, block] = [
-          tree.items.get(Math.floor(number / BLOCKS_MAX)),
-          number % BLOCKS_MAX,
-        ];
+        const item = tree.items.get(Math.floor(number / BLOCKS_MAX));
+        const block = number % BLOCKS_MAX;
         // Such a row is about to be deleted.
         if (item === undefined || block > blockCountOf(item.entry)) continue;
         const entry = item.entry as FileEntry;

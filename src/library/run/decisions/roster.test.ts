@@ -99,10 +99,8 @@ test('only the serving epoch can record its stop', () => {
 });
 
 test("the fields of a launcher's record are set and removed, and an unknown launcher gets none", () => {
-  const [place, address] = [
-    { machine: 'a', path: '/data' },
-    { host: 'one', port: 1 },
-  ];
+  const place = { machine: 'a', path: '/data' };
+  const address = { host: 'one', port: 1 };
   const set = [replacing(1, true), choosing(1, true), placed(1, place), reporting(1, address, [2])];
   const plain = after(...V1).launchers[1]!;
   const kept = { ...plain, place, address, unreached: [2] };

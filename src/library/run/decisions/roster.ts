@@ -178,7 +178,8 @@ export function failed(id: NodeId, failure: FailedStart, isOnTrial: boolean): Ro
 /** Adds to the history what `change` records as the last failure. It counts once, also if the change is repeated. */
 export function withHistory(hasServed: boolean, change: RosterChange): RosterChange {
   return roster => {
-    const [changed, earlier] = [change(roster), failuresOf(roster)];
+    const changed = change(roster);
+    const earlier = failuresOf(roster);
     const failure = changed.failure!;
     const same = earlier.find(({ release }) => release === failure.release);
     const isRepeated = same?.at === failure.at && same.node === failure.node;

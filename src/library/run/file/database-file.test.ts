@@ -8,18 +8,20 @@ import { checkReplacement, LocalFile } from './database-file.ts';
 import { accessOf, giveAccess } from './file-access.ts';
 
 const zeros = (pageCount: number) => ({
-  ...{ batch: 1, generation: 0, pageSize: 512, pageCount },
+  batch: 1,
+  generation: 0,
+  pageSize: 512,
+  pageCount,
   chunk: () => new Uint8Array(512 * pageCount),
   blocks: () => new Uint8Array(512 * pageCount),
-  ...{
-    isFolder: false,
-    access: undefined,
-    checkIsCurrent() {},
-    stagedBlocks: () => expect.unreachable(),
-    nextStagedBlock: () => expect.unreachable(),
-    mayOmitZeros: () => false,
-  },
-  ...{ rowsAfter: () => [], entriesAfter: () => [] },
+  isFolder: false,
+  access: undefined,
+  checkIsCurrent() {},
+  stagedBlocks: () => expect.unreachable(),
+  nextStagedBlock: () => expect.unreachable(),
+  mayOmitZeros: () => false,
+  rowsAfter: () => [],
+  entriesAfter: () => [],
 });
 const temporaryFolder = () => fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki #?'));
 

@@ -52,7 +52,8 @@ export async function* differingParts(
     const known = stored.pageSize === pageSize ? stored.chunk(first) : new Uint8Array(0);
     count = Math.floor(bytesRead / pageSize);
     for (let i = 0; i < count; i++) {
-      const [from, to] = [i * pageSize, (i + 1) * pageSize];
+      const from = i * pageSize;
+      const to = (i + 1) * pageSize;
       if (to > known.length || bytes.compare(known, from, to, from, to) !== 0)
         pages.push([first + i, Buffer.from(bytes.subarray(from, to))]);
     }

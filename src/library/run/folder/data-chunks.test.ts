@@ -52,7 +52,8 @@ describe.runIf(process.platform === 'linux')('a sparse file of a new cluster', (
   });
 
   test('has the hash of a copy with zeros in place of its holes', () => {
-    const [size, data] = [5 * MIB + 7, { [2 * MIB]: 'a' }];
+    const size = 5 * MIB + 7;
+    const data = { [2 * MIB]: 'a' };
     expect(hashWith(size, { 0: '\0'.repeat(size), ...data })).toBe(hashWith(size, data));
   });
 });

@@ -134,7 +134,8 @@ export function otherFolders(paths: Paths): OtherFolder[] {
 }
 
 function othersAmong(folders: readonly string[], paths: Paths): OtherFolder[] {
-  const [own, named] = [ownFolderOf(paths.path), namedFolders(paths)];
+  const own = ownFolderOf(paths.path);
+  const named = namedFolders(paths);
   return [...new Set(folders)].flatMap(folder => {
     const { cluster, isFolder = false } = recordedIn(folder);
     const isOther = folder !== own && cluster !== 0 && isFolder !== paths.hasDir;

@@ -22,7 +22,8 @@ export interface Contents {
 
 export function* contentsOf(root: string, isIgnored: IsIgnored): Steps<Contents> {
   const hash = createHash('sha256');
-  let [hasData, changedMs] = [false, Number(statAt(root, '')?.ctimeMs ?? 0)];
+  let hasData = false;
+  let changedMs = Number(statAt(root, '')?.ctimeMs ?? 0);
   for (const [path, stat] of walk(root, isIgnored)) {
     const isData = stat.isFile() || stat.isSymbolicLink();
     hasData ||= isData;
@@ -40,7 +41,8 @@ export function* hashOf(
   isIgnored: IsIgnored,
   onProgress: (bytes: number) => void,
 ): Steps<string> {
-  const [hash, buffer] = [createHash('sha256'), Buffer.allocUnsafe(1024 * 1024)];
+  const hash = createHash('sha256');
+  const buffer = Buffer.allocUnsafe(1024 * 1024);
   const zeros = Buffer.alloc(buffer.length);
   let done = 0;
   for (const [path, stat] of walk(root, isIgnored)) {

@@ -286,10 +286,8 @@ export class FolderReader implements Changes {
   /** A write without an event usually follows the file's creation, so the recent files come first. */
   *#auditAll(): Steps {
     const { items } = this.#parts.tree;
-    const [until, since] = [
-      performance.now() + LAST_AUDIT_MS,
-      BigInt(Date.now() - RECENT_MS) * 1_000_000n,
-    ];
+    const until = performance.now() + LAST_AUDIT_MS;
+    const since = BigInt(Date.now() - RECENT_MS) * 1_000_000n;
     for (const wantsRecent of [true, false])
       for (const item of items.values()) {
         if (wantsRecent !== (item.changedNs ?? since) >= since) continue;

@@ -92,7 +92,8 @@ export class NamedDatabases implements Reserved {
     const { root, batch, readBlocks } = this.#parts;
     const surveyor = this.#parts.surveyor();
     const at = join(root, textOfPath(path));
-    const [{ mtimeMs }, stat] = [fs.statSync(at), fs.statSync(at, { bigint: true })];
+    const { mtimeMs } = fs.statSync(at);
+    const stat = fs.statSync(at, { bigint: true });
     const item = surveyor.fileFor(path, stat);
     const blocks = blocksOf(item.id, item.entry as FileEntry);
     const writtenAtMs = isFirst && hasStamp(item, stat) ? mtimeMs : null;

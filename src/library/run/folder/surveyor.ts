@@ -66,7 +66,8 @@ export class Surveyor {
   /** Gives the path to the file with this inode. If the inode was used again instead, all its blocks will differ. */
   fileFor(path: Path, stat: BigIntStats): Item {
     const { batch } = this.#parts;
-    const [inode, present] = [inodeOf(stat), batch.tree.at(path)];
+    const inode = inodeOf(stat);
+    const present = batch.tree.at(path);
     // A tree that was made from the rows has no inodes.
     const unseen = present?.inode === null && present.entry.kind === 'file' ? present : undefined;
     let item = this.#byInode.get(inode) ?? unseen;

@@ -24,7 +24,8 @@ interface Given {
 
 /** The cluster has the id 7. `steps` has the calls that change the machine or the state. */
 function setUp({ found, batch, size = 1, offer, seed, file: more }: Given) {
-  const [steps, logged] = [[] as string[], [] as string[]];
+  const steps: string[] = [];
+  const logged: string[] = [];
   const step =
     <T>(name: string, result?: T) =>
     (...args: unknown[]) => {

@@ -166,7 +166,8 @@ export class DataKeeper {
   async #clear(): Promise<FileAction> {
     const { state, file, log } = this.#parts;
     const facts = await this.#facts();
-    const [action, { position }] = [fileAction(facts), facts];
+    const action = fileAction(facts);
+    const { position } = facts;
     if (action === 'offer' || action === 'adopt' || action === 'report') return action;
     if (action === 'reuse') await file.move('ready');
     else if (action === 'setAside' && (await file.hash()) === state.roster.seed)

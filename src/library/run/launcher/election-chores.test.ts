@@ -4,7 +4,8 @@ import { ElectionChores } from './election-chores.ts';
 
 function setUp() {
   const queue = [2, 1, 3].map(node => ({ node, token: 10 * node, endsAt: 0 }));
-  const [gone, released] = [new Set<number>(), [] as number[]];
+  const gone = new Set<number>();
+  const released: number[] = [];
   const applicationPort = {
     queue: () => queue,
     isGone: (id: number) => gone.has(id),

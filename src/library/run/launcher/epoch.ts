@@ -188,7 +188,8 @@ export class Epoch {
   async #start(): Promise<LocalRoute> {
     const { node, state, site, settings, clock, log } = this.#parts;
     const { signal } = this.#ended;
-    const [epoch, begunAt] = [this.#lock.token, clock.now()];
+    const epoch = this.#lock.token;
+    const begunAt = clock.now();
     const writer = await PageWriter.claim(state, { cluster: node.cluster, epoch }, signal);
     writer.beforePart = roomGuard(this.#parts);
     await this.#parts.prepare(writer);
@@ -280,7 +281,8 @@ export class Epoch {
   /** Rule `epoch-end`: ends the epoch if the application hangs. */
   async #watch(application: Application, { requests }: LocalRoute): Promise<void> {
     const { clock } = this.#parts;
-    let [awakeMs, seenAt] = [0, clock.now()];
+    let awakeMs = 0;
+    let seenAt = clock.now();
     // A late timer shows a pause of the launcher, which is not the application's fault.
     const runningMs = (): number => {
       const now = clock.now();

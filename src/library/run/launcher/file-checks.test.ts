@@ -2,11 +2,9 @@ import { expect, test } from 'vitest';
 import { FileChecks } from './file-checks.ts';
 
 function setUp() {
-  const [clock, logged, stop] = [
-    { at: 5000, now: () => clock.at },
-    [] as string[],
-    new AbortController(),
-  ];
+  const clock = { at: 5000, now: () => clock.at };
+  const logged: string[] = [];
+  const stop = new AbortController();
   let running = Promise.withResolvers<void>();
   const check = () => {
     running = Promise.withResolvers();

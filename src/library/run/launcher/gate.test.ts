@@ -19,7 +19,8 @@ test.each([1, 2, 3].flatMap(seed => [false, true].map(settles => ({ seed, settle
       ended();
     };
     // Callers share a wait until it begins, and a write shows only after a later wait.
-    let [seen, open] = [0, null as Promise<void> | null];
+    let seen = 0;
+    let open = null as Promise<void> | null;
     const awaitEvents = async () => {
       await later();
       open = null;
@@ -50,7 +51,8 @@ test.each([1, 2, 3].flatMap(seed => [false, true].map(settles => ({ seed, settle
       () => dice.chance(0.3) && state.written++,
       () => running.splice(dice.between(0, running.length - 1), 1)[0]?.(),
       () => {
-        const [{ ticket, at }, { written }] = [dice.pick(arrived.slice(-3)), state];
+        const { ticket, at } = dice.pick(arrived.slice(-3));
+        const { written } = state;
         const isSafe = () => state.replicated >= written && state.confirmedSince > at;
         passed.push(gate.pass(ticket)?.then(isSafe) ?? Promise.resolve(isSafe()));
       },

@@ -119,7 +119,8 @@ export class Gate {
     this.#isWriting = true;
     while (batches.wanted > batches.committed || !writer.isTidy) {
       if (batches.wanted > batches.committed) {
-        const [round, alongside] = [++this.#rounds.begun, this.#alongside];
+        const round = ++this.#rounds.begun;
+        const alongside = this.#alongside;
         this.#alongside = undefined;
         batches.taken += 1;
         const hasCommitted = await writer.write(changes.take(), alongside);

@@ -126,7 +126,10 @@ export class Launcher implements Router {
     this.#keeper = new DataKeeper({ node, state, file: site.file, log });
     this.#checks = new FileChecks(this.#keeper, { clock, log });
     this.#parts = {
-      ...{ ...given, state, clock, log },
+      ...given,
+      state,
+      clock,
+      log,
       prepare: async writer => {
         await this.#checks.pending;
         // A deposed node may have served a new release until this epoch's claim.
@@ -399,7 +402,8 @@ export class Launcher implements Router {
   }
 
   #decide(): void {
-    const [state, facts] = [this.#state, this.#facts()];
+    const state = this.#state;
+    const facts = this.#facts();
     const isWilling =
       !this.#stopping.signal.aborted &&
       this.#parts.clock.now() >= this.#retryAt &&

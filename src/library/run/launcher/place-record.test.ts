@@ -4,10 +4,8 @@ import { EMPTY_ROSTER, type Roster, type RosterChange, registered } from '../dec
 import { PlaceRecord } from './place-record.ts';
 
 test('rule same-path: the place is recorded once, from format 14 on, and again after a failure', async () => {
-  const [node, place] = [
-    { id: 1, clusterFormat: 13 },
-    { machine: 'a', path: '/data' },
-  ];
+  const node = { id: 1, clusterFormat: 13 };
+  const place = { machine: 'a', path: '/data' };
   let roster: Roster = registered(1, { release: '', hasBackups: false }, [1])(EMPTY_ROSTER);
   const change = vi.fn(async (one: RosterChange) => void (roster = one(roster)));
   const record = new PlaceRecord({ node, state: { change }, settings: { place } } as never);

@@ -4,7 +4,8 @@ import { Reporter } from './reporter.ts';
 
 function setUp() {
   const clock = { at: 0, now: () => clock.at, wall: () => 1000.5 + clock.at };
-  const [counts, pointer] = [{ ...NO_REQUESTS }, { batch: 50 }];
+  const counts = { ...NO_REQUESTS };
+  const pointer = { batch: 50 };
   const file = { lacksRoom: null as string | null, costliestPaths: () => ['costly'] };
   const seen = { failures: [] as object[], candidates: [2, 3], epoch: null as object | null };
   const node = { id: 1, name: 'n1', metrics: () => ({ lastSegmentTime: 0 }) };

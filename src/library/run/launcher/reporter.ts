@@ -96,7 +96,9 @@ export class Reporter implements ApplicationReporter {
       servesSince: epoch?.servesSince ?? null,
       outputs: this.#wanted(this.#outputs),
       traffic: {
-        ...{ ...NO_REQUESTS, ...Object.fromEntries(rises), waiting },
+        ...NO_REQUESTS,
+        ...Object.fromEntries(rises),
+        waiting,
         batches: this.#batches - before.batches,
         paths: epoch?.route ? site.file.costliestPaths() : [],
       },

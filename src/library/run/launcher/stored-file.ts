@@ -7,7 +7,8 @@ import type { StoredPages } from './site.ts';
 /** Its reads throw once the signal is aborted. */
 export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSignal): StoredPages {
   const { batch, pageSize, pageCount } = pointer;
-  const [{ access }, isFolder] = [state.roster, pointer.format === FORMATS.folder];
+  const { access } = state.roster;
+  const isFolder = pointer.format === FORMATS.folder;
   const open = (): RunState => {
     signal?.throwIfAborted();
     return state;
@@ -16,7 +17,12 @@ export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSign
     if (open().pointer.batch !== batch) throw new Error('another node has changed the data');
   };
   return {
-    ...{ batch, pageSize, pageCount, isFolder, access, checkIsCurrent },
+    batch,
+    pageSize,
+    pageCount,
+    isFolder,
+    access,
+    checkIsCurrent,
     generation: state.outages,
     chunk(first) {
       checkIsCurrent();

@@ -47,7 +47,8 @@ test("a folder that can't have pipes leaves the launcher's streams", () => {
 
 test('the last lines are whole, plain and bounded', () => {
   const last = new LastLines();
-  const [out, error] = [last.stream(), last.stream()];
+  const out = last.stream();
+  const error = last.stream();
   const accent = Buffer.from('é\n');
   out(Buffer.concat([Buffer.from('\x1b[31mred\x1b[0m\r\n\n1%\r99%\ncaf'), accent.subarray(0, 1)]));
   error(Buffer.from('between\n'));

@@ -36,7 +36,8 @@ export class ProcessFamily {
         .filter(({ group }) => group !== this.#ownGroup),
     );
     const found: Relative[] = [];
-    const [pids, groups] = [new Set<number>(), new Set([this.#firstGroup])];
+    const pids = new Set<number>();
+    const groups = new Set([this.#firstGroup]);
     const add = (belongs: (one: Relative) => boolean): void => {
       for (const one of [...others].filter(belongs)) {
         others.delete(one);

@@ -130,7 +130,8 @@ export class ProcessGroup {
   }
 
   #suspend(): Suspension {
-    const [since, groups] = [performance.now(), groupsOf(this.#find())];
+    const since = performance.now();
+    const groups = groupsOf(this.#find());
     // A shell with job control ends its job if it sees that stop, so parents stop first and continue last.
     const stopAll = async (): Promise<void> => {
       for (const [i, group] of groups.entries()) {

@@ -47,7 +47,8 @@ function ours(
 ): Parsed {
   const parsed: Parsed = { messages: [], isRefused: false };
   const reader = new MessageReader(interpret === requestOf ? 'requests' : 'answers');
-  let [head, body] = [null as Head | null, ''];
+  let head = null as Head | null;
+  let body = '';
   const read = () => {
     for (;;) {
       if (head === null) {
@@ -133,7 +134,8 @@ describe.each(['request', 'answer'] as const)('the framing of a mutated %s', kin
       const text = mutated(dice, valid);
       // Node's client reports no message for an interim answer.
       if (/^[\r\n]*HTTP\/1\.[01] 1/.test(text)) continue;
-      const [own, other] = [ours([text], interpret), await nodes(text, kind)];
+      const own = ours([text], interpret);
+      const other = await nodes(text, kind);
       const about = JSON.stringify(text);
       expect(ours(split(dice, text), interpret).messages, about).toEqual(own.messages);
       if (kind === 'answer') own.messages.splice(1);

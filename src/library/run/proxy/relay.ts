@@ -91,7 +91,9 @@ export class Relay {
 
   #flush(): void {
     if (this.#isCancelled) return;
-    const [held, bytes, end] = [this.#held, this.#heldBytes, this.#end];
+    const held = this.#held;
+    const bytes = this.#heldBytes;
+    const end = this.#end;
     this.#held = [];
     const wait = this.#parts.pass?.() ?? null;
     if (wait === null) return this.#write(held, bytes, end);

@@ -71,7 +71,8 @@ export class RequestBody {
   }
 
   #send(parts: Parts): boolean {
-    const [client, target] = [this.#client, this.#target!];
+    const client = this.#client;
+    const target = this.#target!;
     const { reader } = client;
     const hadEnded = reader.isAtHead;
     for (let piece = reader.piece(); piece !== null; piece = reader.piece()) {

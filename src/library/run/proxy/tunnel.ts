@@ -163,7 +163,8 @@ export class Tunnel implements Routed, ClientListener, UpstreamListener {
   }
 
   #begin(): void {
-    const [source, { gate }] = [this.#upstream!, this.route!];
+    const source = this.#upstream!;
+    const { gate } = this.route!;
     source.reader.expectBody(gate === undefined ? 'chunked' : 'until-close');
     this.#relay = new Relay({
       source,

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { SentRows } from './sent-rows.ts';
 
 test('a row is a copy of its last bytes, whatever their length', () => {
-  const [rows, buffer] = [new SentRows(), Uint8Array.of(1, 2, 3)];
+  const rows = new SentRows();
+  const buffer = Uint8Array.of(1, 2, 3);
   for (const length of [3, 3, 2]) {
     rows.add([[7, buffer.fill(length + buffer[0]!).subarray(0, length)]]);
     const expected = buffer.slice(0, length);
@@ -12,7 +13,8 @@ test('a row is a copy of its last bytes, whatever their length', () => {
 });
 
 test('beyond 8 MiB it forgets the rows that were written longest ago', () => {
-  const [rows, bytes] = [new SentRows(), new Uint8Array(2 ** 21 - 256)];
+  const rows = new SentRows();
+  const bytes = new Uint8Array(2 ** 21 - 256);
   const keptAfter = (...numbers: number[]) => {
     rows.add(numbers.map(number => [number, bytes]));
     return [1, 2, 3, 4, 5, 6].filter(number => rows.get(number) !== undefined);

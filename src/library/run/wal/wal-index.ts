@@ -54,7 +54,8 @@ export function readPosition(index: number): WalPosition {
 }
 
 function isWhole(from: number): boolean {
-  let [first, second] = [0, 0];
+  let first = 0;
+  let second = 0;
   for (let at = from; at < from + AT.checksum; at += 8) {
     first = (first + wordAt(at) + second) >>> 0;
     second = (second + wordAt(at + 4) + first) >>> 0;

@@ -8,7 +8,10 @@ async function firstRound(state: object): Promise<string[]> {
   const events: string[] = [];
   let moves = 0;
   const reader = {
-    ...{ walBytes: 0, unsentBytes: 0, isSending: true, ...state },
+    walBytes: 0,
+    unsentBytes: 0,
+    isSending: true,
+    ...state,
     move: async () => (moves++ === 0 ? undefined : Promise.reject(new Error('closed'))),
     checkpoint: async () => void events.push('checkpoint'),
   };

@@ -149,7 +149,8 @@ test.each([3, 9, 18])(
     await reader.checkpoint();
     expect([reader.walBytes, fs.statSync(path).size > mib * 2 ** 20]).toEqual([0, true]);
     const file = fs.readFileSync(path);
-    let [equal, pageCount] = [0, 0];
+    let equal = 0;
+    let pageCount = 0;
     for await (const { pages, size } of reader.take()) {
       for (const [n, bytes] of pages)
         equal += Number(file.subarray((n - 1) * 4096, n * 4096).equals(bytes));

@@ -156,7 +156,8 @@ export class DeletedParents {
     const { freed, replaced } = this.#found;
     const parent = this.#parentOf(connection, table);
     if (parent.keys.length === 0) return [];
-    const [deletes, updates] = [writes.deleted.includes(table), writes.updated.includes(table)];
+    const deletes = writes.deleted.includes(table);
+    const updates = writes.updated.includes(table);
     const givesKeys = updates || writes.inserted.includes(table);
     const mayReplace = givesKeys && !writes.hasKeys && (writes.mayReplace || parent.mayReplace);
     if (deletes || updates || mayReplace) freed.settle(connection, table);
@@ -173,7 +174,8 @@ export class DeletedParents {
       const transfer = transferTo(key, transfers);
       const deleted = watch('deleted', deletes, shape.columns);
       const displaced = watch('displaced', mayReplace, shape.columns);
-      const [inserted, rekeyed] = [watch('inserted', mayTakeOver), watch('rekeyed', mayTakeOver)];
+      const inserted = watch('inserted', mayTakeOver);
+      const rekeyed = watch('rekeyed', mayTakeOver);
       const unkeyed = watch('unkeyed', mayTakeOver && transfer?.isPure === false);
       return hasFailed => {
         // A statement that fails is undone, except under OR FAIL.

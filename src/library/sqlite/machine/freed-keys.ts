@@ -200,7 +200,8 @@ export class FreedKeys {
     return () => {
       for (const [freed, foreignKey] of before) {
         if (foreignKey === undefined) continue;
-        const [child, id] = [newName(folded(foreignKey[0].child)), foreignKey[0].id];
+        const child = newName(folded(foreignKey[0].child));
+        const id = foreignKey[0].id;
         const parent = folded(String(connection.own(PARENT_OF).get(child, id)?.['name']));
         const now = keysTo(connection, parent).find(
           ([one]) => folded(one.child) === child && one.id === id,

@@ -110,7 +110,8 @@ export function readRows(
 export function shapeOf({ columns, unique, primary }: Layout, rows: readonly Row[]): Shape {
   const sample = rows.slice(0, SAMPLE_ROWS).map(({ values }) => parse(values));
   const identifiers = columns.flatMap((column, position) => {
-    const [seen, shared] = [new Set<Value>(), new Set(EMPTY_VALUES)];
+    const seen = new Set<Value>();
+    const shared = new Set(EMPTY_VALUES);
     for (const row of sample) (seen.has(row[position]!) ? shared : seen).add(row[position]!);
     const isUnique = unique.includes(column);
     const mostlyDiffers = 2 * seen.difference(shared).size > sample.length;
@@ -188,7 +189,8 @@ function comparerOf(
   const isConclusive = shape.identifiers.every(one => one.isConclusive);
   return pair => {
     if (isConclusive && hasSameColumns && pair.before === pair.now) return true;
-    const [before, now] = [parse(pair.before), parse(pair.now)];
+    const before = parse(pair.before);
+    const now = parse(pair.now);
     const isKept = before.map((value, i) => places[i]!.some(place => now[place] === value));
     const isUnchanged = isKept.every(Boolean);
     const own = shape.identifiers.filter(one => !one.shared.has(before[one.position]!));

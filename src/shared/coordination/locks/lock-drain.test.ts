@@ -9,7 +9,8 @@ test('a drain waits for the held locks until their time is up, and names them af
   const dice = new Dice(1);
   for (let round = 0; round < 150; round++) {
     const clock = stormClock();
-    const [drainMs, isDefault] = [dice.pick([0, 2000, 9000, 25_000]), dice.chance(0.5)];
+    const drainMs = dice.pick([0, 2000, 9000, 25_000]);
+    const isDefault = dice.chance(0.5);
     const finishAt = BEGIN_AT + dice.pick([0, 700]);
     const locks = Array.from({ length: dice.between(0, 8) }, (_, i) => ({
       id: `${i}`,

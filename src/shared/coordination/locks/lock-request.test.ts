@@ -72,7 +72,11 @@ function deafNode() {
     throw new KontikiError('TIMEOUT', 'unknown', 'no answer.');
   };
   const host: LockRequestHost = {
-    ...{ clock, table, propose, nodeName: () => 'deaf', ended() {} },
+    clock,
+    table,
+    propose,
+    nodeName: () => 'deaf',
+    ended() {},
     renew: async ({ name, id }) => (await propose({ do: 'renew', name, id }, TTL_MS / 3)) > 0,
   };
   const node = {

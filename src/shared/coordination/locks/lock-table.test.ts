@@ -106,10 +106,12 @@ test.each([1, 2, 3])(
   'each request is dropped when its time is up, also after a snapshot has replaced a used table, seed %i',
   seed => {
     const dice = new Dice(seed);
-    let [log, behind] = [new Log(), new Log()];
+    let log = new Log();
+    let behind = new Log();
     const endsAt = new Map<string, number>();
     for (let step = 0; step < 300; step++) {
-      const [id, ttlMs] = [`r${step}`, dice.pick([100, 1000, 20_000])];
+      const id = `r${step}`;
+      const ttlMs = dice.pick([100, 1000, 20_000]);
       if (dice.chance(0.3)) {
         log.order({ do: 'claim', name: dice.pick(['a', 'b']), id, ttlMs });
         endsAt.set(id, log.table.clock + ttlMs + 2 * CLOCK_STEP_MS_MAX);

@@ -28,7 +28,8 @@ test('a watch that has waited for a fetch gives the deletion that a later snapsh
 });
 
 test('a watch that begins during a fetch gives nothing outdated, and repeats a read that fails', async () => {
-  const [table, clock] = [new MapTable(), new VirtualClock()];
+  const table = new MapTable();
+  const clock = new VirtualClock();
   const reads: number[] = [];
   const read = async () => {
     if (reads.push(clock.now()) < 3) throw new Error('no leader');
@@ -42,7 +43,8 @@ test('a watch that begins during a fetch gives nothing outdated, and repeats a r
 });
 
 test('a watch of a large map lets other work run, and stops listening when it ends', async () => {
-  const [table, clock] = [new MapTable(), new VirtualClock()];
+  const table = new MapTable();
+  const clock = new VirtualClock();
   for (let i = 0; i < 2500; i++) table.apply({ map: 'm', key: `${i}`, text: '1' });
   const close = vi.fn();
   vi.spyOn(table, 'listen').mockReturnValue(close);

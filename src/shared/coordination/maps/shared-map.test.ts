@@ -43,7 +43,8 @@ test.each([1, 2, 3])('reads and a slow watcher follow the writes, seed %i', asyn
   })();
   for (let step = 0; step < 200; step++) {
     const key = dice.pick(['a', 'b', 'c', 'd']);
-    const [expected, value] = [dice.pick([undefined, 1, 2]), dice.pick([undefined, 1, 2])];
+    const expected = dice.pick([undefined, 1, 2]);
+    const value = dice.pick([undefined, 1, 2]);
     const kind = dice.pick(['write', 'write', 'compare', 'snapshot']);
     const isWritten = kind !== 'compare' || model.get(key) === expected;
     if (isWritten && value === undefined) model.delete(key);

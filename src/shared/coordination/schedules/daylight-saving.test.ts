@@ -24,7 +24,8 @@ test.each([
   (zone, date, hoursBefore, hoursAfter) => {
     const dice = new Dice(1);
     const changeAt = Date.parse(date);
-    const [old, next] = [hoursBefore * HOUR_MS, hoursAfter * HOUR_MS];
+    const old = hoursBefore * HOUR_MS;
+    const next = hoursAfter * HOUR_MS;
     const momentOf = (set: number) =>
       set - old < changeAt ? set - old : Math.max(changeAt, set - next);
     const near = () =>
@@ -32,7 +33,8 @@ test.each([
     for (let round = 0; round < 60; round++) {
       const sets = [old, old, next, next].map(offset => near() + offset).sort((a, b) => a - b);
       const moments = sets.map(momentOf);
-      const [times, expected] = [inZone(timesOf(sets), zone), timesOf(moments)];
+      const times = inZone(timesOf(sets), zone);
+      const expected = timesOf(moments);
       for (const time of [near(), dice.pick(moments) + dice.between(-1, 1)]) {
         equal(times.after(time), expected.after(time));
         equal(times.before(time), expected.before(time));

@@ -11,7 +11,8 @@ test('a run stays with a holder that has little more load, or goes to the next o
   for (let round = 0; round < 1000; round++) {
     const workers = new Workers();
     const nodes = NODES.map(node => {
-      const [runsMax, load] = [dice.pick([null, 1, 5]), dice.between(0, 7)];
+      const runsMax = dice.pick([null, 1, 5]);
+      const load = dice.between(0, 7);
       workers.add({ node, session: 1, host: 'h', runsMax });
       for (let i = 0; i < load; i++) workers.assign({} as Schedule, node);
       const room = (runsMax ?? Infinity) - load;
@@ -20,7 +21,8 @@ test('a run stays with a holder that has little more load, or goes to the next o
         deepEqual([workers.missedRun(node), workers.missedRun(node)], [room >= 0, false]);
       return { node, load, room, isAway: missesRun && room >= 0 };
     });
-    const [holder, previous] = [dice.pick([null, ...NODES]), dice.pick([0, ...NODES])];
+    const holder = dice.pick([null, ...NODES]);
+    const previous = dice.pick([0, ...NODES]);
     const past = dice.chance(0.5)
       ? { runs: [{ node: previous }], last: null }
       : { runs: [{ node: 0 }], last: { node: previous } };

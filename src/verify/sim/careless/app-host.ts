@@ -139,7 +139,11 @@ export class AppHost {
     this.journal = asRelease(journal, this.release, chance, parents);
     return openNode<AnyJournal>(
       {
-        ...{ ...options, id, machine: this.journal, rejoin: true, heartbeatMs: 200 },
+        ...options,
+        id,
+        machine: this.journal,
+        rejoin: true,
+        heartbeatMs: 200,
         storage: {
           open: (...request) => openOn(this.#disk, ...request, { segmentBytes: 65_536 }),
           machineDirectory: 'db',
@@ -150,7 +154,9 @@ export class AppHost {
         },
       },
       {
-        ...{ clock, random: () => chance.float(), createCalendar: plainCalendar },
+        clock,
+        random: () => chance.float(),
+        createCalendar: plainCalendar,
         sideFiles: () => ({
           setAside: async capture => {
             this.aside.push(journal.place.hash);

@@ -13,7 +13,10 @@ test('no virtual time passes while the store reads a checkpoint', async () => {
   const times = new Set<number>();
   const version = { generation: 1, index: 1 };
   const checkpoint: InstanceCheckpoint = {
-    ...{ ...version, cluster: 1, createdAt: new Date(0), isCurrent: false },
+    ...version,
+    cluster: 1,
+    createdAt: new Date(0),
+    isCurrent: false,
     async *[Symbol.asyncIterator]() {
       for (let i = 0; i < 1000; i++) {
         times.add(world.now);

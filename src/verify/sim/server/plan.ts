@@ -71,7 +71,11 @@ export function drawServerPlan(seed: number, given: Partial<Plan> = {}): Partial
     delayMs: classes.includes('delay') ? delayMs : 0.5,
     lossRate: classes.includes('loss') ? lossRate : 0,
     driftPpm: classes.includes('clock') ? 5000 : 0,
-    ...{ duplicateRate: 0, reorderRate: 0, corruptRate: 0, bytesPerMs: 0, queueMessagesMax: 4096 },
+    duplicateRate: 0,
+    reorderRate: 0,
+    corruptRate: 0,
+    bytesPerMs: 0,
+    queueMessagesMax: 4096,
     operationsPerSecond: random.pick([1, 2, 4, 10]),
   };
 }

@@ -174,7 +174,11 @@ export class ServerRun {
       membershipChanges: membership.changes,
     };
     return {
-      ...{ ok: violation === null, seed, stack: this.#options.stack ?? 'core', plan, violation },
+      ok: violation === null,
+      seed,
+      stack: this.#options.stack ?? 'core',
+      plan,
+      violation,
       hash: world.hash,
       stats: episodeStats(world, judge, network, counts),
       faults: this.#episodes.records,

@@ -46,9 +46,19 @@ export function drawSinglePlan(
       ? { tickMs: 100, heartbeatTicks: 1, electionTicks: 10 }
       : { tickMs: 20, heartbeatTicks: 5, electionTicks: 50 };
   return {
-    ...{ theme: null, beyondAtlas: false, liveness: false, ...timing },
-    ...{ lossRate: 0, duplicateRate: 0, reorderRate: 0, corruptRate: 0, driftPpm: 0 },
-    ...{ bytesPerMs: 0, queueMessagesMax: 4096, encode: false, requestTimeoutMs: 5000 },
+    theme: null,
+    beyondAtlas: false,
+    liveness: false,
+    ...timing,
+    lossRate: 0,
+    duplicateRate: 0,
+    reorderRate: 0,
+    corruptRate: 0,
+    driftPpm: 0,
+    bytesPerMs: 0,
+    queueMessagesMax: 4096,
+    encode: false,
+    requestTimeoutMs: 5000,
     nodes: random.pick(kind === 'service' ? [1, 1, 2, 2, 2, 3, 5] : [3, 3, 3, 5]),
     // The slowest draws are 230 times these means, and must not amount to a second fault.
     delayMs: random.logUniform(0.1, 0.3),

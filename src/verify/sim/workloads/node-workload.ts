@@ -177,14 +177,20 @@ export class NodeWorkload implements Workload {
         logger: { error() {}, warn() {} },
       },
       {
-        ...{ clock, random: raft.random, createCore, createCalendar: plainCalendar },
+        clock,
+        random: raft.random,
+        createCore,
+        createCalendar: plainCalendar,
         recordLimits: RECORD_LIMITS,
         ...(!knowsLeases && { leaseCell: null }),
         observeMachine: machine => {
           if (!process.isDead) this.#rollouts?.opened(member, machine);
           if (plan.careless) this.#expectNoFinding(id, machine as TypedMachine<AnyJournal>);
           slowDownSnapshots(machine, {
-            ...{ node: id, clock, judge: this.#parts.judge, mayDelay: () => this.#mayBlock },
+            node: id,
+            clock,
+            judge: this.#parts.judge,
+            mayDelay: () => this.#mayBlock,
             chance: Prng.stream(this.#parts.seed, 'slow snapshots', id, member.starts),
           });
         },

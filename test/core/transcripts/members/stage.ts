@@ -81,11 +81,20 @@ export class Stage {
       address: peer === id ? address : homeOf(peer),
     }));
     return {
-      ...{ id, address, peers, birth: this.disk(name).birth, clusterId: 1, random: this.random },
-      ...{ join: options.has('join'), returns: options.has('rejoin') || options.has('declare') },
-      ...{ restores: options.has('restore'), refusesEmpty: options.has('refuse-empty') },
+      id,
+      address,
+      peers,
+      birth: this.disk(name).birth,
+      clusterId: 1,
+      random: this.random,
+      join: options.has('join'),
+      returns: options.has('rejoin') || options.has('declare'),
+      restores: options.has('restore'),
+      refusesEmpty: options.has('refuse-empty'),
       declares: options.has('declare') ? peers.map(peer => peer.address) : undefined,
-      ...{ requestTimeoutMs: 5000, finishesUpgrades: false, confirmsRemoval: true },
+      requestTimeoutMs: 5000,
+      finishesUpgrades: false,
+      confirmsRemoval: true,
     };
   }
 

@@ -119,7 +119,9 @@ function answersIn(received: string, isHead: boolean) {
     const status = first!.slice('HTTP/1.1 '.length);
     if (status.startsWith('1')) continue;
     const length = lines.find(one => /^content-length:/i.test(one))?.split(':')[1];
-    let [body, trailers, isWhole] = ['', [] as string[], true];
+    let body = '';
+    let trailers: string[] = [];
+    let isWhole = true;
     if (isHead || /^[23]04/.test(status)) body = '';
     else if (lines.includes(CHUNKED)) {
       for (let size: number; (size = Number.parseInt(line(), 16)) > 0; line()) body += take(size);
@@ -131,7 +133,10 @@ function answersIn(received: string, isHead: boolean) {
     }
     const [described, ...content] = body.split('\n\n');
     answers.push({
-      ...{ status, trailers, isWhole, content },
+      status,
+      trailers,
+      isWhole,
+      content,
       headers: without(NOT_COMPARED.inAnswers, lines),
       request: without(NOT_COMPARED.inRequests, described!.split('\n')),
     });

@@ -68,7 +68,8 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
     expect(await state()).toEqual(right);
     expect((await second.admin(['sql', 'SELECT value FROM counters'])).out).toContain('1');
 
-    const [time, exported] = [new Date().toISOString(), join(cluster.folder, 'exported')];
+    const time = new Date().toISOString();
+    const exported = join(cluster.folder, 'exported');
     await second.call('add', 'a');
     await inApplication(second, `fs.rmSync(at('media'), { recursive: true })`);
     let last = '';
@@ -99,7 +100,8 @@ describe.runIf(process.platform === 'linux')('kontiki run --dir', { timeout: 180
         const { certFile, keyFile } = authority.issue('member', ['127.0.0.1']);
         const among = (...members: Member[]): Start => ({
           env: {
-            ...{ KONTIKI_PEER_CERT_FILE: certFile, KONTIKI_PEER_KEY_FILE: keyFile },
+            KONTIKI_PEER_CERT_FILE: certFile,
+            KONTIKI_PEER_KEY_FILE: keyFile,
             KONTIKI_PEER_TRUSTED_CA_FILE: authority.certFile,
             KONTIKI_PEERS: members.map(({ name }) => name).join(),
           },

@@ -195,7 +195,8 @@ async function verdictOf({ seed, parent, hasEvents = true, floods = 0.04 }: Tria
       },
       true,
     );
-  const [writer, copy] = [await claim(), new ReadyCopy(join(folder, 'copy'), () => {})];
+  const writer = await claim();
+  const copy = new ReadyCopy(join(folder, 'copy'), () => {});
   let verdict = 'right';
   const gate = await openGate(reader, {
     tidy: () => writer.tidy(),

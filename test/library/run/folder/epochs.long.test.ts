@@ -79,7 +79,8 @@ describe.runIf(process.platform === 'linux')("a launcher's folder", { timeout: 1
           folders[i].close();
           folders[i] = open(i === 0 ? 'one' : 'two');
         }
-        const [active, standby] = [folders[i], folders[j]];
+        const active = folders[i];
+        const standby = folders[j];
         const copy = join(active.folder, 'ready');
         if (dice.chance(0.3) && fs.existsSync(copy)) change(copy);
         const run = await start(active);

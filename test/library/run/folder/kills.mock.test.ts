@@ -116,7 +116,8 @@ const SCENARIOS: Record<string, Scenario> = {
   'a succession': {
     size: 2,
     async before(scene) {
-      const [one, two] = [scene.one, scene.two!];
+      const one = scene.one;
+      const two = scene.two!;
       await served(scene, one);
       await stop(scene);
       await (await one.restart()).check();
@@ -171,7 +172,8 @@ async function play({ size, before, run }: Scenario, fault: Fault | null): Promi
   await two?.restart();
   const scene: Scene = { one, two, allowed: [], unseen: work => work() };
   await before(scene);
-  let [count, failed] = [0, ''];
+  let count = 0;
+  let failed = '';
   {
     using calls = new FailingCalls(one.path, fault);
     scene.unseen = work => {

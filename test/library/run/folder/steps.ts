@@ -64,10 +64,12 @@ function claimSteps(dice: Dice): Step[] {
 function fileStep(dice: Dice): (root: string) => void {
   const pathOf = () =>
     Array.from({ length: dice.pick([1, 1, 2, 2, 3]) }, () => dice.pick(NAMES)).join('/');
-  const [path, other] = [pathOf(), pathOf()];
+  const path = pathOf();
+  const other = pathOf();
   // The system reports no write through a hard link that is gone before the launcher has seen it, so none is made.
   const link = dice.pick(['link0', 'link1']);
-  const [share, size] = [dice.random(), dice.pick([0, 5, 20_000, 70_000, 70_000, 700_000])];
+  const share = dice.random();
+  const size = dice.pick([0, 5, 20_000, 70_000, 70_000, 700_000]);
   const bytes = Buffer.alloc(dice.between(1, PAGE), dice.between(0, 3));
   const mode = dice.pick([0o700, 0o750, 0o755]);
   const withFile = (root: string, use: (file: number, size: number) => void) => {
@@ -144,7 +146,8 @@ function obey(root: string, steps: readonly Step[], control: string): void {
     databases.set(name, db);
   }
   const file = fs.openSync(control, 'r+');
-  const [wanted, sleeper] = [new Int32Array(1), new Int32Array(new SharedArrayBuffer(4))];
+  const wanted = new Int32Array(1);
+  const sleeper = new Int32Array(new SharedArrayBuffer(4));
   const parent = process.ppid;
   for (let done = 0; process.ppid === parent;) {
     fs.writeSync(file, Int32Array.of(done), 0, 4, 4);

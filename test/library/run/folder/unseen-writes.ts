@@ -54,7 +54,8 @@ export function closeAll(): void {
 export function createUnnamed(root: string, path: string, bytes: Buffer): number {
   const file = fs.openSync(root, O_TMPFILE | fs.constants.O_RDWR, 0o644);
   fs.writeSync(file, bytes);
-  const [from, to] = [Buffer.from(`/proc/self/fd/${file}`), at(root, path)];
+  const from = Buffer.from(`/proc/self/fd/${file}`);
+  const to = at(root, path);
   const terminated = (name: Buffer) => Buffer.concat([name, Buffer.of(0)]);
   libc.linkat(AT_CWD, terminated(from), AT_CWD, terminated(to), FOLLOW_LINK);
   return file;
@@ -67,7 +68,8 @@ export function allocate(file: number, mode: 0 | 3, from: number, length: number
 
 export function unseenStep(dice: Dice, folders: readonly string[]): (root: string) => void {
   const pathOf = () => `${dice.pick(['', '', `${dice.pick(folders)}/`])}map${dice.between(0, 2)}`;
-  const [path, other] = [pathOf(), pathOf()];
+  const path = pathOf();
+  const other = pathOf();
   const slot = dice.between(0, 1);
   const offset = dice.pick([0, 0, 0, PAGE, BYTES - 1]);
   const value = dice.between(0, 255);

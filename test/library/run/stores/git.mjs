@@ -8,7 +8,9 @@ import { promisify } from 'node:util';
 
 const COMMITS_PER_GC = 10;
 
-let [commits, lastTurn, lastGc] = [0, Promise.resolve(), Promise.resolve()];
+let commits = 0;
+let lastTurn = Promise.resolve();
+let lastGc = Promise.resolve();
 
 async function git(...args) {
   const options = { cwd: process.env.DATA, maxBuffer: 2 ** 30 };

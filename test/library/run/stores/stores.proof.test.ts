@@ -47,7 +47,8 @@ const STORES: Record<string, Store> = {
   bbolt: {
     isAvailable: hasProgram('go'),
     async prepare(folder) {
-      const [program, cwd] = [join(folder, 'front'), join(import.meta.dirname, 'bbolt')];
+      const program = join(folder, 'front');
+      const cwd = join(import.meta.dirname, 'bbolt');
       await promisify(execFile)('go', ['build', '-buildvcs=false', '-o', program], { cwd });
       return { command: [program] };
     },
@@ -183,7 +184,9 @@ describe('every acknowledged write survives', { timeout: 1_800_000 }, () => {
     test.runIf(store.isAvailable)(`in ${name}`, async ({ onTestFailed }) => {
       let start: Start;
       await using cluster = await Launchers.create(3, member => ({
-        ...{ dir: dirOf(member), file: null, dataDir: null },
+        dir: dirOf(member),
+        file: null,
+        dataDir: null,
         ...start,
       }));
       onTestFailed(() => console.error(cluster.logs));

@@ -70,7 +70,9 @@ function redisAt(port: number): Session {
 
 const SERVERS: Record<string, Server> = {
   Redis: {
-    ...{ isAvailable: hasProgram('redis-server'), writers: 6, writesBeforeFault: 300 },
+    isAvailable: hasProgram('redis-server'),
+    writers: 6,
+    writesBeforeFault: 300,
     prepare: (_, ownPort) => ({
       command: [
         ...['sh', '-c'],
@@ -82,7 +84,8 @@ const SERVERS: Record<string, Server> = {
   },
   'Git over SSH': {
     isAvailable: hasProgram('git') && hasProgram('ssh') && hasProgram('sshd'),
-    ...{ writers: 2, writesBeforeFault: 6 },
+    writers: 2,
+    writesBeforeFault: 6,
     async prepare(folder, ownPort) {
       for (const name of ['host', 'client'])
         await output('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(folder, name)]);
@@ -95,7 +98,8 @@ const SERVERS: Record<string, Server> = {
         ForceCommand cd "$DATA" && exec git-shell -c "$SSH_ORIGINAL_COMMAND"\n`,
       );
       const env = {
-        ...{ PATH: process.env['PATH'], GIT_CONFIG_GLOBAL: '/dev/null' },
+        PATH: process.env['PATH'],
+        GIT_CONFIG_GLOBAL: '/dev/null',
         GIT_SSH_COMMAND: `ssh -F none -i ${folder}/client -o BatchMode=yes -o IdentitiesOnly=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null`,
       };
       const git = (...args: string[]) => output('git', args, { cwd: folder, env });
@@ -174,7 +178,11 @@ async function keepLedger(server: Server, env: Start['env'] = {}): Promise<numbe
   const [ownPort, ...ports] = (await freePorts(4)) as [number, ...number[]];
   const portOf = (member: Member): number => ports[cluster.members.indexOf(member)]!;
   await using cluster: Launchers = await Launchers.create(3, member => ({
-    ...{ dir: dirOf(member), file: null, dataDir: null, command, ready: `${ownPort}` },
+    dir: dirOf(member),
+    file: null,
+    dataDir: null,
+    command,
+    ready: `${ownPort}`,
     flags: ['--tcp', `${portOf(member)}:${ownPort}`],
     env: { KONTIKI_SECRET: 'a-secret-for-the-tests', ...env },
   }));

@@ -108,10 +108,8 @@ export function programOf(r: Prng, length: number, { own, values }: Generator): 
     const texts = r.pick([[r.pick(FAILING)], [`PRAGMA ${r.pick(PRAGMAS)}`], STORED, RENAME]);
     return texts.map(sql => raw([sql]));
   };
-  const [start, end] = [
-    ['PRAGMA foreign_keys = ON', ...SCHEMA],
-    [...STORED, 'PRAGMA foreign_keys = ON'],
-  ];
+  const start = ['PRAGMA foreign_keys = ON', ...SCHEMA];
+  const end = [...STORED, 'PRAGMA foreign_keys = ON'];
   const middle = Array.from({ length }, next).flat();
   return [...start.map(sql => raw([sql])), ...middle, ...end.map(sql => raw([sql]))];
 }

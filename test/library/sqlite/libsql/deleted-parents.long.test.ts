@@ -298,7 +298,9 @@ describe('a migration of sqliteMachine()', () => {
 
 /** One change of users and keys. Each user's name is new, and each key has the name of its user. */
 function changeOf(r: Dice, names: IteratorObject<string>): string[] {
-  const [id, other, name] = [r.between(1, 4), r.between(1, 4), `'${names.next().value}'`];
+  const id = r.between(1, 4);
+  const other = r.between(1, 4);
+  const name = `'${names.next().value}'`;
   const remove = `DELETE FROM users WHERE id = ${id}`;
   const revoke = `DELETE FROM keys WHERE user = ${id}`;
   return r.pick([

@@ -51,7 +51,8 @@ describe('sqlite3Driver()', () => {
 
   test('sqlite3Driver() binds the values of the time of the call', async () => {
     const { cluster, call } = await open();
-    const [row, data] = [{ $id: 0 }, Buffer.of(0)];
+    const row = { $id: 0 };
+    const data = Buffer.of(0);
     const calls = [7, 8, 9].map(id => {
       row.$id = data[0] = id;
       return call(

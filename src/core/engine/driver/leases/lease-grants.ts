@@ -1,5 +1,5 @@
 // The leader's side of read leases for one term: the leases that it has granted, and the limit that they set to its commits.
-// The rules are numbered as in read-leases.ts.
+// read-leases.ts has the rules that are cited here.
 
 import type { LeaseView } from '../../raft/extensions/lease-view.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';

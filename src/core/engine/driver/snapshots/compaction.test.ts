@@ -80,7 +80,8 @@ test('a migration makes a snapshot due at once, and a machine that is not ready 
 });
 
 test('a compaction has the configuration and marks of the flushed index, also after a restart', async () => {
-  const [disk, journal] = [new FakeDisk(), new JournalDisk()];
+  const disk = new FakeDisk();
+  const journal = new JournalDisk();
   const log = [
     markAt(1, 5),
     configAt(2),

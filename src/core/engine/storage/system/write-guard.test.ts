@@ -8,7 +8,8 @@ import { NodeDisk } from './disk.ts';
 /** A file with two writes, and a copy of its directory from between them. */
 async function written() {
   const folder = fs.mkdtempDisposableSync(join(tmpdir(), 'kontiki-guard-'));
-  const [root, copy] = [join(folder.path, 'data'), join(folder.path, 'copy')];
+  const root = join(folder.path, 'data');
+  const copy = join(folder.path, 'copy');
   const file = await new NodeDisk(root).open('segment', 'new');
   onTestFinished(() => file.close().then(folder.remove));
   await file.allocate(16_384);

@@ -57,7 +57,9 @@ function step(state: Any, r: Dice): unknown {
     if (inner.length === 0) break;
     at = r.pick(inner);
   }
-  const [key, i, value] = [r.pick(KEYS), r.between(0, 6) - 2, create(r, 2)];
+  const key = r.pick(KEYS);
+  const i = r.between(0, 6) - 2;
+  const value = create(r, 2);
   if (at instanceof Date) return at.setTime(i);
   if (at instanceof Uint8Array) return (at[0] = i);
   const first = () => childrenOf(at)[0] ?? 0;
@@ -132,7 +134,8 @@ test.each(seedsIn(seedRange({ ci: '1', proof: '1-200' })))(
             seen.push(textOf(step(on, r) ?? null));
           return [on];
         };
-        const [seen, expected]: [string[], string[]] = [[], []];
+        const seen: string[] = [];
+        const expected: string[] = [];
         if (n % 3 === 0) {
           run(structuredClone(model!), expected);
           const refuse = (on: object) => {

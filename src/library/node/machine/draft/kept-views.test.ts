@@ -44,8 +44,8 @@ function replica() {
     commands: { run: (state, { command }: { command: Command }) => command(state, kept) },
   });
   const apply = (command: Command, stamp = NEW): unknown => {
-    const run = (more: object) =>
-      machine.apply({ type: 'run', command }, { index: 1, term: 1, ...{ stamp, ...more } });
+    const position = { index: 1, term: 1, stamp };
+    const run = (more: object) => machine.apply({ type: 'run', command }, { ...position, ...more });
     try {
       return run({});
     } catch (error) {
@@ -115,7 +115,8 @@ test.each<[string, ...Command[]]>([
   ],
 ])('a program that only %s through a kept view works as on plain objects', (_, ...commands) => {
   const { apply, text } = replica();
-  const [state, kept] = [initial(), {}];
+  const state = initial();
+  const kept = {};
   for (const command of [keep, changeAgain, ...commands]) {
     expect(jsonTextOf([apply(command)])).toBe(jsonTextOf([command(state, kept)]));
     expect(text()).toBe(jsonTextOf(state));
@@ -148,7 +149,8 @@ test.each<[string, Command]>([
   ['replaces and fills an array', (state, { user }) => (state.user.tags = []) && user.tags.push(1)],
 ])('a command that %s through the state and a plain kept object loses no write', (_, command) => {
   const { apply, text } = replica();
-  const [state, kept] = [initial(), {}];
+  const state = initial();
+  const kept = {};
   apply(keepPlain);
   keepPlain(state, kept);
   expect([apply(command), text()]).toEqual([command(state, kept), jsonTextOf(state)]);

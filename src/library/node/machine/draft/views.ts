@@ -177,7 +177,8 @@ export class ArrayHandler extends Handler implements ProxyHandler<unknown[]> {
         };
       case 'splice':
         return (...given: [start: number, count: number, ...values: unknown[]]) => {
-          const [start, values] = [Math.trunc(given[0]) || 0, stored(given.slice(2))];
+          const start = Math.trunc(given[0]) || 0;
+          const values = stored(given.slice(2));
           const at =
             start < 0 ? Math.max(0, target.length + start) : Math.min(start, target.length);
           const cut = target.splice(...(given.slice(0, 2) as [number, number]), ...values);

@@ -48,7 +48,9 @@ export const BACKUP_FAULTS: Faults = {
     const config: ServerConfig = {
       ...values.config,
       ...(hasOwnToken && { initialClusterToken: namespace }),
-      ...{ memberProof: { secret: namespace }, rootPasswordFile: null, recoverFrom: null },
+      memberProof: { secret: namespace },
+      rootPasswordFile: null,
+      recoverFrom: null,
       backup: { ...values.config.backup, restores: random.chance(0.2), choices: {} },
     };
     const release = hasOwnToken ? values.release : namespace;

@@ -70,7 +70,8 @@ export class Episodes {
   /** Runs `restoreOnPurpose` after the episode, if the seed has it there. Resolves to whether it did. */
   async restoreAfter(index: number): Promise<boolean> {
     const { seed, plan } = this.#target.platform.context;
-    const [name, number] = ['restoreOnPurpose', 10 * index + FAULTS_MAX + 1] as const;
+    const name = 'restoreOnPurpose';
+    const number = 10 * index + FAULTS_MAX + 1;
     const isDue = plan.classes.includes(name) && index === Prng.stream(seed, 'restores').below(2);
     if (!isDue || this.#only?.includes(number) === false) return false;
     const episode: Episode = { drawn: [name], struck: [], pending: new Set(), checks: [] };

@@ -45,7 +45,10 @@ export function recordCluster(pod: Pod): ClusterRecord {
   const rivals = deployment.pods.filter(isRival);
   const restored = source === undefined ? 'byHand' : 'restore';
   return {
-    ...{ id, name: clusterName(id), config, source },
+    id,
+    name: clusterName(id),
+    config,
+    source,
     origin: predecessor === undefined ? 'bootstrap' : restored,
     bornAtMs: deployment.context.world.nowMs,
     backups: deployment.backups.good().filter(isKnown),
@@ -53,6 +56,9 @@ export function recordCluster(pod: Pod): ClusterRecord {
     hasRivalQuorum: rivals.some(
       ({ member }) => 2 * rivals.length > member!.membership.newestVersion().config.voters.length,
     ),
-    ...{ writes: new Map(), previous: null, activeSinceMs: 0, mayHaveForked: false },
+    writes: new Map(),
+    previous: null,
+    activeSinceMs: 0,
+    mayHaveForked: false,
   };
 }

@@ -55,7 +55,11 @@ export class Container {
     const shared = this.hasBackupVolume && { [BACKUP_MOUNT]: backups.volume };
     this.files = new SimFiles(this.process, { '/': image, [DATA_MOUNT]: pod.volume, ...shared });
     this.host = simServerHost({
-      ...{ process: this.process, files: this.files, network, plan, random },
+      process: this.process,
+      files: this.files,
+      network,
+      plan,
+      random,
       clockOffsetMs: () => pod.clockOffsetMs,
       onVerified: path => backups.verified(path, namespace),
       isCommandFlaky: () => backups.isCommandFlaky,
@@ -93,8 +97,12 @@ export class Container {
     const { deployment, name } = this.#pod;
     const { member, services } = served;
     const endpoint: Endpoint = {
-      ...{ name, deployment: deployment.namespace, process: this.process },
-      ...{ member, handlers: services.handlers, isOpen: true },
+      name,
+      deployment: deployment.namespace,
+      process: this.process,
+      member,
+      handlers: services.handlers,
+      isOpen: true,
     };
     if (!this.process.isDead) {
       this.served = { ...served, endpoint };

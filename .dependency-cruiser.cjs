@@ -266,6 +266,15 @@ module.exports = {
       to: { path: '^src/etcd/server/', reachable: true },
     },
     {
+      name: 'users-simulator-runs-no-simulation-of-the-project',
+      severity: 'error',
+      from: { path: '^src/verify/(testing|sim)/index\\.ts$' },
+      to: {
+        path: '^src/verify/sim/(server|host|instances|careless|declared|past|single)/',
+        reachable: true,
+      },
+    },
+    {
       name: 'nobody-imports-the-playground',
       severity: 'error',
       from: { pathNot: '^(ui|lab)/' },

@@ -1,55 +1,54 @@
-// One simulation without servers, from seed to result. `kontiki/testing` bundles this file, so it imports nothing of etcd.
+// One simulation of a cluster of nodes, from seed to result. Users' state machines run here, and `kontiki/testing` bundles this
+// file. So it imports none of the project's own simulations, which run.ts chooses.
 
 import type { Input } from '../../core/engine/raft/io.ts';
 import type { TraceEvent } from '../../core/engine/raft/trace.ts';
 import { type CalmParts, checkElections, idleTime, isCalm } from './calm.ts';
-import { CarelessRun, isCareless } from './careless/careless-run.ts';
-import { ShopRun } from './careless/shop-run.ts';
 import { AppliedTable } from './cluster/applied.ts';
 import { Cluster } from './cluster/cluster.ts';
-import { DeclaredRun } from './declared/declared-run.ts';
 import { SimNetwork } from './environment/sim-network.ts';
 import { Faults } from './faults/faults.ts';
 import { DRIVER_ACCESS, Operator } from './faults/operator.ts';
 import { drawSchedule } from './faults/schedule.ts';
 import { drawPlan, stackOf } from './faults/swarm.ts';
-import { hasInstanceFaults, InstancesRun } from './instances/instances-run.ts';
 import { Liveness } from './liveness.ts';
 import { Judge } from './oracles/judge.ts';
 import { Shadow } from './oracles/shadow.ts';
 import { Traffic } from './oracles/traffic.ts';
-import { PastRun, pastFaultsOf } from './past/past-run.ts';
-import { SingleNodeFault } from './single/nodes.ts';
-import { runSingleServiceFault } from './single/service.ts';
 import { Prng } from './time/prng.ts';
 import { World } from './time/world.ts';
 import { TraceRing } from './trace-ring.ts';
 import type { Plan, SimResult, SimStats, SimulateOptions } from './types.ts';
 import { type ClientPool, Clients } from './workloads/clients.ts';
-import { NodeWorkload } from './workloads/node-workload.ts';
 import type { CreateWorkload, Workload } from './workloads/workload.ts';
 
-const TRACE_MAX = 400;
+export const TRACE_MAX = 400;
 
-/** simulateWorkload(), which ignores the faults of servers. */
-export async function simulateLibrary(
+/** The parts of a running simulation. */
+export interface ClusterParts {
+  readonly world: World;
+  readonly seed: number;
+  readonly plan: Plan;
+  readonly judge: Judge;
+  readonly applied: AppliedTable;
+  readonly cluster: Cluster;
+  readonly network: SimNetwork;
+  readonly faults: Faults;
+  readonly clients: ClientPool;
+  readonly workload: Workload;
+}
+
+/** Takes the place of the drawn faults, in a plan with `singleFault`. */
+export type FaultScript = (parts: ClusterParts) => Promise<void>;
+
+/** Runs one seed with this workload. It ignores the faults of servers. */
+export async function simulateCluster(
   options: SimulateOptions,
   createWorkload: CreateWorkload,
+  script?: FaultScript,
 ): Promise<SimResult> {
-  const plan = drawPlan(options);
-  if (hasInstanceFaults(plan) && plan.singleFault) return runSingleServiceFault(options, plan);
-  if (plan.careless && hasInstanceFaults(plan)) return new ShopRun(options, plan).run();
-  if (hasInstanceFaults(plan)) return new InstancesRun(options, plan).run();
-  if (isCareless(options, plan)) return new CarelessRun(options, plan).run();
-  if (plan.declared) return new DeclaredRun(options, plan).run();
-  if (pastFaultsOf(plan).length > 0) {
-    return new PastRun(options, plan, new TraceRing(options.traceMax ?? TRACE_MAX)).run();
-  }
-  const simulation = new Simulation(
-    options,
-    plan.singleFault ? parts => new NodeWorkload(parts) : createWorkload,
-  );
-  await simulation.run();
+  const simulation = new Simulation(options, createWorkload);
+  await simulation.run(script);
   return simulation.result();
 }
 
@@ -120,16 +119,16 @@ class Simulation {
     this.#clients = workload.createClients?.(clientParts) ?? new Clients(clientParts);
   }
 
-  async run(): Promise<void> {
+  async run(script?: FaultScript): Promise<void> {
     try {
-      await this.#phases();
+      await this.#phases(script);
     } catch (error) {
       const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
       this.#judge.fail('A-53', 0, `the run threw: ${text}`);
     }
   }
 
-  async #phases(): Promise<void> {
+  async #phases(script?: FaultScript): Promise<void> {
     const { seed } = this.#options;
     const world = this.#world;
     const plan = this.#plan;
@@ -142,7 +141,7 @@ class Simulation {
     if (!plan.singleFault) this.#operator.start();
     this.#faults.start(schedule, setOf(this.#options.only?.faults));
     this.#probeLater(Prng.stream(seed, 'probes'));
-    if (plan.singleFault) await this.#singleFault();
+    if (script !== undefined) await script(this.#parts);
     else await world.runUntil(world.now + plan.durationMs * 1000);
     if (this.#judge.violation !== null) return;
     if (isCalm(plan)) checkElections(this.#calm);
@@ -154,10 +153,9 @@ class Simulation {
     if (this.#judge.violation === null) this.#workload.finish();
   }
 
-  #singleFault(): Promise<void> {
-    const { seed, only } = this.#options;
-    return new SingleNodeFault({
-      seed,
+  get #parts(): ClusterParts {
+    return {
+      seed: this.#options.seed,
       world: this.#world,
       plan: this.#plan,
       judge: this.#judge,
@@ -166,8 +164,8 @@ class Simulation {
       faults: this.#faults,
       applied: this.#applied,
       clients: this.#clients,
-      workload: this.#workload as NodeWorkload,
-    }).run(only?.faults?.includes(1) !== false);
+      workload: this.#workload,
+    };
   }
 
   async #live(): Promise<void> {

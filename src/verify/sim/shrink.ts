@@ -2,9 +2,9 @@
 // fewer faults and fewer operations. Faults and operations have their own numbers and random streams (schedule.ts), so
 // dropping some leaves the others unchanged.
 
+import { runsServers } from './faults/server-plan.ts';
 import { drawPlan } from './faults/swarm.ts';
 import { simulateWorkload } from './run.ts';
-import { runsServers } from './server/plan.ts';
 import { SIMPLER, SIMPLER_SERVERS } from './simpler.ts';
 import type { Plan, SimResult, SimulateOptions } from './types.ts';
 import type { CreateWorkload } from './workloads/workload.ts';

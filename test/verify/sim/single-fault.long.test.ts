@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { SINGLE_FAULTS } from '../../../src/verify/sim/faults/single-plan.ts';
 import { Judge } from '../../../src/verify/sim/oracles/judge.ts';
 import {
   drawPlan,
@@ -8,7 +9,6 @@ import {
   simulate,
 } from '../../../src/verify/sim/simulator.ts';
 import { OUTAGES, OutageOracle, type SingleFault } from '../../../src/verify/sim/single/outage.ts';
-import { SINGLE_FAULTS } from '../../../src/verify/sim/single/plan.ts';
 import { World } from '../../../src/verify/sim/time/world.ts';
 
 const PLANS = {

@@ -2,15 +2,15 @@
 
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { NodeId } from '../../../core/engine/raft/types.ts';
-import type { Transport } from '../../../core/engine/wire/transport.ts';
 import { openOn } from '../../../core/replica/directory-storage.ts';
 import { openNode } from '../../../library/node/open/open-node.ts';
 import type { AddressedNetwork } from '../environment/addressed-network.ts';
 import { SimDisk } from '../environment/sim-disk.ts';
+import { SimMachine } from '../environment/sim-machine.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { tracked } from '../oracles/watched.ts';
 import { Prng } from '../time/prng.ts';
-import { Process } from '../time/process.ts';
+import type { Process } from '../time/process.ts';
 import { SimClock } from '../time/sim-clock.ts';
 import type { World } from '../time/world.ts';
 import { DurableJournal } from '../workloads/durable-journal.ts';
@@ -44,21 +44,23 @@ export class AppHost {
   journal!: AnyJournal;
   /** It has stopped for a result, and needs a repair or an empty disk. */
   isOutvoted = false;
-  starts = 0;
   /** The hashes of the states that it has set aside. */
   readonly aside: number[] = [];
   readonly #parts: AppParts;
   readonly #chance: Prng;
-  #disk!: SimDisk;
   #cell!: MachineCell;
-  #process: Process | null = null;
-  #transport: Transport | null = null;
+  readonly #machine: SimMachine;
 
   constructor(id: NodeId, parts: AppParts) {
     this.id = id;
     this.#parts = parts;
+    this.#machine = new SimMachine(parts.world, id);
     this.#chance = Prng.stream(parts.seed, 'application', id);
     this.wipe();
+  }
+
+  get starts(): number {
+    return this.#machine.starts;
   }
 
   get isReady(): boolean {
@@ -66,24 +68,23 @@ export class AppHost {
   }
 
   get isDown(): boolean {
-    return this.#process === null;
+    return this.#machine.process === null;
   }
 
   wipe(): void {
     this.crash();
-    this.#disk = new SimDisk(`node-${this.id}`, this.#chance.substream(this.starts), SYNC_US);
+    this.#machine.disk = new SimDisk(
+      `node-${this.id}`,
+      this.#chance.substream(this.starts),
+      SYNC_US,
+    );
     this.#cell = { bytes: null };
   }
 
   start(): void {
-    if (this.#process !== null) return;
-    const process = new Process(this.#parts.world, this.id, 0);
-    // Any event may settle a promise of the node.
-    process.requests = 1;
-    this.#process = process;
-    this.starts += 1;
+    if (this.#machine.process !== null) return;
     this.isOutvoted = false;
-    this.#disk.attach(process);
+    const process = this.#machine.powerOn();
     tracked(process, this.#open(process))
       .then(node => {
         if (!process.isDead) this.node = node;
@@ -98,20 +99,17 @@ export class AppHost {
   /** Runs code in the node's process, if it has started. */
   use(run: (node: Node) => unknown): void {
     const { node } = this;
-    if (node !== null) this.#process!.enter(() => void run(node));
+    if (node !== null) this.#machine.process!.enter(() => void run(node));
   }
 
   close(): void {
     if (this.node === null) this.crash();
-    this.use(node => tracked(this.#process!, node.close()));
+    this.use(node => tracked(this.#machine.process!, node.close()));
   }
 
   crash(): void {
-    if (this.#process === null) return;
-    this.#process.die();
-    void this.#transport?.close();
-    this.#disk.release('lost');
-    this.#process = this.node = null;
+    this.#machine.powerOff();
+    this.node = null;
   }
 
   #failed(error: unknown): void {
@@ -145,12 +143,16 @@ export class AppHost {
         rejoin: true,
         heartbeatMs: 200,
         storage: {
-          open: (...request) => openOn(this.#disk, ...request, { segmentBytes: 65_536 }),
+          open: (...request) => openOn(this.#machine.disk, ...request, { segmentBytes: 65_536 }),
           machineDirectory: 'db',
         },
         transport: {
           create: ({ clusterId, nodeId, address }) =>
-            (this.#transport = network.transportFor(process, { clusterId, nodeId, address })),
+            (this.#machine.transport = network.transportFor(process, {
+              clusterId,
+              nodeId,
+              address,
+            })),
         },
       },
       {

@@ -3,9 +3,9 @@
 import { KontikiError } from '../../../core/base/errors.ts';
 import { isDurable } from '../../../library/node/interfaces/durable-state-machine.ts';
 import type { ApplyContext } from '../../../library/node/interfaces/state-machine.ts';
-import { SCANNER, type StateScanner } from '../../../library/node/interfaces/state-scanner.ts';
 import type { Prng } from '../time/prng.ts';
 import type { JournalCommand } from '../workloads/journal.ts';
+import { withScanner } from '../workloads/journal-scanner.ts';
 import type { AnyJournal } from '../workloads/task.ts';
 
 export interface Release {
@@ -19,15 +19,6 @@ export interface Release {
 
 /** `place` returns the state, so that a difference in it shows in a result too. */
 export const COMMAND_TYPES = ['quiet', 'answer', 'refuse', 'rare', 'place'] as const;
-
-/** Lets the nodes compare the journal, in two slices. */
-export function withScanner(journal: AnyJournal): AnyJournal {
-  const scan: StateScanner['scan'] = cursor =>
-    cursor === null
-      ? { parts: [['the count', journal.place.count]], next: 1 }
-      : { parts: [['the hash', journal.place.hash]], next: null };
-  return Object.assign(journal, { [SCANNER]: { engine: '', scan } });
-}
 
 /** @param parents Gets the hash of each state, with that of the state before. */
 export function asRelease(

@@ -4,17 +4,17 @@ import { LIBRARY_WORDING } from '../../../core/base/advice/wording.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { openDamagedStore } from '../../../core/engine/storage/set-aside.ts';
-import type { Transport } from '../../../core/engine/wire/transport.ts';
 import { openOn } from '../../../core/replica/directory-storage.ts';
 import { type NoMachine, noMachine } from '../../../library/node/interfaces/no-machine.ts';
 import { openNode } from '../../../library/node/open/open-node.ts';
 import type { KontikiNode } from '../../../library/node/runtime/node.ts';
 import type { AddressedNetwork } from '../environment/addressed-network.ts';
 import { SimDisk } from '../environment/sim-disk.ts';
+import { SimMachine } from '../environment/sim-machine.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { tracked } from '../oracles/watched.ts';
 import type { Prng } from '../time/prng.ts';
-import { Process } from '../time/process.ts';
+import type { Process } from '../time/process.ts';
 import { SimClock } from '../time/sim-clock.ts';
 import type { World } from '../time/world.ts';
 import { plainCalendar } from '../workloads/plain-calendar.ts';
@@ -37,16 +37,18 @@ export class DeclaredHost {
   list: readonly NodeId[] = [];
   /** Null until the start has resolved, and after the end. */
   node: Node | null = null;
-  starts = 0;
   readonly #parts: HostParts;
-  #disk!: SimDisk;
-  #process: Process | null = null;
-  #transport: Transport | null = null;
+  readonly #machine: SimMachine;
 
   constructor(id: NodeId, parts: HostParts) {
     this.id = id;
     this.#parts = parts;
+    this.#machine = new SimMachine(parts.world, id);
     this.wipe();
+  }
+
+  get starts(): number {
+    return this.#machine.starts;
   }
 
   get isReady(): boolean {
@@ -59,19 +61,18 @@ export class DeclaredHost {
 
   wipe(): void {
     this.powerOff();
-    this.#disk = new SimDisk(`node-${this.id}`, this.#parts.chance.substream(this.starts), SYNC_US);
+    this.#machine.disk = new SimDisk(
+      `node-${this.id}`,
+      this.#parts.chance.substream(this.starts),
+      SYNC_US,
+    );
   }
 
   restart(list = this.list): void {
     const { world, judge } = this.#parts;
     this.powerOff();
-    const process = new Process(world, this.id, 0);
-    // Any event may settle a promise of the node.
-    process.requests = 1;
-    this.#process = process;
     this.list = list;
-    this.starts += 1;
-    this.#disk.attach(process);
+    const process = this.#machine.powerOn();
     tracked(process, this.#open(process))
       .then(node => {
         if (!process.isDead) this.node = node;
@@ -89,15 +90,12 @@ export class DeclaredHost {
   /** Runs code in the node's process, if it has started. Failed calls are ignored. */
   use(run: (node: Node) => Promise<unknown>): void {
     const { node } = this;
-    if (node !== null) this.#process!.enter(() => void run(node).catch(() => {}));
+    if (node !== null) this.#machine.process!.enter(() => void run(node).catch(() => {}));
   }
 
   powerOff(): void {
-    if (this.#process === null) return;
-    this.#process.die();
-    void this.#transport?.close();
-    this.#disk.release('lost');
-    this.#process = this.node = null;
+    this.#machine.powerOff();
+    this.node = null;
   }
 
   /** With the settings of joinCluster({ dataDir }) (library/entry/join/disk-settings.ts). */
@@ -115,12 +113,16 @@ export class DeclaredHost {
         heartbeatMs: 200,
         snapshotCount: 50,
         storage: {
-          openDamaged: () => openDamagedStore(this.#disk),
-          open: (...request) => openOn(this.#disk, ...request, { segmentBytes: 65_536 }),
+          openDamaged: () => openDamagedStore(this.#machine.disk),
+          open: (...request) => openOn(this.#machine.disk, ...request, { segmentBytes: 65_536 }),
         },
         transport: {
           create: ({ clusterId, nodeId, address }) =>
-            (this.#transport = network.transportFor(process, { clusterId, nodeId, address })),
+            (this.#machine.transport = network.transportFor(process, {
+              clusterId,
+              nodeId,
+              address,
+            })),
         },
       },
       {

@@ -1,7 +1,6 @@
 // Named plans, for comparable runs: `kontiki sim --plan usual`. Each seed still draws its own faults and their rates.
 
 import { BATCH_BYTES_TARGET } from '../../../core/engine/storage/open.ts';
-import { SINGLE_FAULTS } from '../single/plan.ts';
 import {
   CLIENT_FAULT_CLASSES,
   INSTANCE_FAULT_CLASSES,
@@ -10,6 +9,7 @@ import {
   RESIZE_FAULT_CLASSES,
   type Stack,
 } from '../types.ts';
+import { SINGLE_FAULTS } from './single-plan.ts';
 
 /** Three nodes with etcd's default timing, which every fault class can affect. */
 const USUAL: Partial<Plan> = {

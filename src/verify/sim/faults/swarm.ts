@@ -4,8 +4,6 @@
 import { LIMITS } from '../../../core/engine/driver/driver-types.ts';
 import { DEFAULTS } from '../../../core/engine/raft/config.ts';
 import { BATCH_BYTES_TARGET } from '../../../core/engine/storage/open.ts';
-import { drawServerPlan, runsServers, withinServerLimits } from '../server/plan.ts';
-import { drawSinglePlan, isOfService } from '../single/plan.ts';
 import { Prng } from '../time/prng.ts';
 import {
   FAULT_CLASSES,
@@ -15,6 +13,8 @@ import {
   type SimulateOptions,
   type Stack,
 } from '../types.ts';
+import { drawServerPlan, runsServers, withinServerLimits } from './server-plan.ts';
+import { drawSinglePlan, isOfService } from './single-plan.ts';
 import { drawTheme, type Theme, themedPlan } from './themes.ts';
 
 /** These classes are rare, because each destroys a node. */

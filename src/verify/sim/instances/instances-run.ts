@@ -6,15 +6,13 @@ import { SimNetwork } from '../environment/sim-network.ts';
 import { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
 import { World } from '../time/world.ts';
-import {
-  CLIENT_FAULT_CLASSES,
-  type FaultClass,
-  type FaultRecord,
-  INSTANCE_FAULT_CLASSES,
-  type Plan,
-  type SimResult,
-  type SimStats,
-  type SimulateOptions,
+import type {
+  FaultClass,
+  FaultRecord,
+  Plan,
+  SimResult,
+  SimStats,
+  SimulateOptions,
 } from '../types.ts';
 import { BatchedNetwork } from './batched-network.ts';
 import { EPISODES, roughStart } from './episodes.ts';
@@ -26,10 +24,6 @@ import { CHECKPOINT_FAULTS, SimCheckpoints } from './sim-checkpoints.ts';
 import { SimDiscovery } from './sim-discovery.ts';
 
 const LEASE_EPISODES = ['rejectedPort', 'isolatedReplicas', 'pausedHolder', 'pausedHolder'];
-
-export function hasInstanceFaults({ classes }: Plan): boolean {
-  return [...INSTANCE_FAULT_CLASSES, ...CLIENT_FAULT_CLASSES].some(name => classes.includes(name));
-}
 
 export function createPlatform(
   { seed, properties }: SimulateOptions,

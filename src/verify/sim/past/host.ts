@@ -10,14 +10,14 @@ import { Raft } from '../../../core/engine/raft/raft.ts';
 import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
 import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { openLogStore } from '../../../core/engine/storage/open.ts';
-import type { Transport } from '../../../core/engine/wire/transport.ts';
 import { CLUSTER_ID } from '../cluster/launch.ts';
 import { settingsOf } from '../cluster/traits.ts';
 import { SimDisk } from '../environment/sim-disk.ts';
+import { SimMachine } from '../environment/sim-machine.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
 import { tracked } from '../oracles/watched.ts';
 import { Prng } from '../time/prng.ts';
-import { Process } from '../time/process.ts';
+import type { Process } from '../time/process.ts';
 import { SimClock } from '../time/sim-clock.ts';
 import type { World } from '../time/world.ts';
 import type { Plan } from '../types.ts';
@@ -45,8 +45,7 @@ export class Host {
   hasRefused = false;
   readonly #parts: HostParts;
   readonly #chance: Prng;
-  #process: Process | null = null;
-  #transport: Transport | null = null;
+  readonly #machine: SimMachine;
   #node: { readonly driver: Driver; readonly machine: RegisterMachine } | null = null;
   #history = '';
 
@@ -54,32 +53,26 @@ export class Host {
     const { seed, plan } = parts;
     this.id = id;
     this.#parts = parts;
+    this.#machine = new SimMachine(parts.world, id);
     this.#chance = Prng.stream(seed, 'host', id);
     this.disk = new SimDisk(`node-${id}`, Prng.stream(seed, 'disk', id), plan.syncMs * 1000);
+    this.#machine.disk = this.disk;
     this.cell = plan.durableMachine ? { bytes: null } : null;
   }
 
   start(): void {
-    const { world, plan, counts } = this.#parts;
-    const process = new Process(world, this.id, plan.turnUs);
-    // Nothing counts the calls of the store here, so the world looks for promises after each event.
-    process.requests = 1;
-    this.#process = process;
+    const { plan, counts } = this.#parts;
     this.hasRefused = false;
     counts.restarts += 1;
-    this.disk.attach(process);
+    const process = this.#machine.powerOn(plan.turnUs);
     tracked(process, this.#boot(process)).catch(error => {
       if (!process.isDead) this.#refuse(startError(error));
     });
   }
 
   powerOff(): void {
-    if (this.#process === null) return;
     this.#node?.driver.kill();
-    void this.#transport?.close();
-    this.#process.die();
-    this.disk.release('lost');
-    this.#process = null;
+    this.#machine.powerOff();
     this.#node = null;
   }
 
@@ -91,14 +84,16 @@ export class Host {
       applied: () => void (this.#parts.counts.acknowledged += 1),
       failed: (error: KontikiError) => applied.failed(operation, error),
     };
-    this.#process?.enter(() => this.#node?.driver.propose(encodeRegisterCommand(command), sink));
+    this.#machine.process?.enter(() =>
+      this.#node?.driver.propose(encodeRegisterCommand(command), sink),
+    );
   }
 
   read(): void {
     const driver = this.#node?.driver;
     if (driver === undefined) return;
     const ready = () => this.#parts.watch.read(this.id, driver.term, this.#readHistory());
-    this.#process?.enter(() => driver.read({ ready, failed() {} }));
+    this.#machine.process?.enter(() => driver.read({ ready, failed() {} }));
   }
 
   async #boot(process: Process): Promise<void> {
@@ -112,12 +107,13 @@ export class Host {
     const machine = new RegisterMachine(process, table, this.cell);
     const random = () => this.#chance.float();
     const voters = Array.from({ length: plan.nodes }, (_, i) => i + 1);
-    this.#transport = network.transport(process);
+    const transport = network.transport(process);
+    this.#machine.transport = transport;
     const driver = new Driver({
       store,
       machine,
       tickMs,
-      transport: this.#transport,
+      transport,
       clock: new SimClock(process, 0),
       raft: { ...settingsOf(plan), id: this.id, random },
       initialConfig: { voters, outgoing: [], learners: [], learnersNext: [] },

@@ -6,19 +6,12 @@
 import { majority } from '../../../core/engine/raft/quorum.ts';
 import type { TraceEvent } from '../../../core/engine/raft/trace.ts';
 import { SimNetwork } from '../environment/sim-network.ts';
+import { pastFaultsOf } from '../faults/plan-kinds.ts';
 import { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
 import { World } from '../time/world.ts';
 import type { TraceRing } from '../trace-ring.ts';
-import {
-  type FaultRecord,
-  PAST_FAULT_CLASSES,
-  type PastFaultClass,
-  type Plan,
-  type SimResult,
-  type SimStats,
-  type SimulateOptions,
-} from '../types.ts';
+import type { FaultRecord, Plan, SimResult, SimStats, SimulateOptions } from '../types.ts';
 import { Backups } from './backups.ts';
 import { DivergenceChecker } from './divergence-checker.ts';
 import { Host } from './host.ts';
@@ -26,10 +19,6 @@ import { Host } from './host.ts';
 /** In election timeouts: enough for an election and some writes. */
 const HALF_DAY = 4;
 const OPERATIONS_A_HALF_DAY_MAX = 40;
-
-export function pastFaultsOf({ classes }: Plan): PastFaultClass[] {
-  return PAST_FAULT_CLASSES.filter(name => classes.includes(name));
-}
 
 export class PastRun {
   readonly #options: SimulateOptions;

@@ -2,8 +2,8 @@
 // have all of those writes, in the same cluster: no exception applies, and no loss can be announced.
 
 import { textOf } from '../../../core/base/bytes.ts';
+import { LEADER_SHARE } from '../faults/single-plan.ts';
 import { OutageOracle, PROBE_MS } from '../single/outage.ts';
-import { LEADER_SHARE } from '../single/plan.ts';
 import { Prng } from '../time/prng.ts';
 import { isDefinite } from './clients/caller.ts';
 import { sleep, unexpected } from './context.ts';

@@ -2,30 +2,15 @@
 // end each must read all that was acknowledged.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { AppliedTable } from '../cluster/applied.ts';
-import type { Cluster } from '../cluster/cluster.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
-import type { SimNetwork } from '../environment/sim-network.ts';
-import type { Faults } from '../faults/faults.ts';
-import type { Judge } from '../oracles/judge.ts';
+import { LEADER_SHARE } from '../faults/single-plan.ts';
+import { type ClusterParts, simulateCluster } from '../library-run.ts';
 import { Prng } from '../time/prng.ts';
-import type { World } from '../time/world.ts';
-import type { Plan } from '../types.ts';
-import type { ClientPool } from '../workloads/clients.ts';
-import type { JournalNode, NodeWorkload } from '../workloads/node-workload.ts';
+import type { SimResult, SimulateOptions } from '../types.ts';
+import { type JournalNode, NodeWorkload } from '../workloads/node-workload.ts';
 import { OutageOracle, PROBE_MS, type SingleFault } from './outage.ts';
-import { LEADER_SHARE } from './plan.ts';
 
-export interface SingleNodeParts {
-  readonly world: World;
-  readonly seed: number;
-  readonly plan: Plan;
-  readonly judge: Judge;
-  readonly applied: AppliedTable;
-  readonly cluster: Cluster;
-  readonly network: SimNetwork;
-  readonly faults: Faults;
-  readonly clients: ClientPool;
+interface SingleNodeParts extends ClusterParts {
   readonly workload: NodeWorkload;
 }
 
@@ -39,7 +24,16 @@ const HOLD_MS = 150;
 /** The one member of the oracle for locks: a grant at any node counts. */
 const ANY_NODE = 0;
 
-export class SingleNodeFault {
+export function runSingleNodeFault(options: SimulateOptions): Promise<SimResult> {
+  const strikes = options.only?.faults?.includes(1) !== false;
+  return simulateCluster(
+    options,
+    parts => new NodeWorkload(parts),
+    parts => new SingleNodeFault(parts as SingleNodeParts).run(strikes),
+  );
+}
+
+class SingleNodeFault {
   readonly #parts: SingleNodeParts;
   readonly #random: Prng;
   readonly #locking = new WeakSet<Incarnation>();

@@ -19,7 +19,6 @@ import {
 } from '../../../library/node/open/open-node.ts';
 import type { KontikiNode } from '../../../library/node/runtime/node.ts';
 import { isCalm } from '../calm.ts';
-import { withScanner } from '../careless/program.ts';
 import type { Launch } from '../cluster/launch.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
 import { NodeConfigs } from '../cluster/node-configs.ts';
@@ -33,6 +32,7 @@ import { CoordinationWorkload } from './coordination.ts';
 import { DurableJournal } from './durable-journal.ts';
 import { Journal, type JournalCommand, JournalInParts, type JournalObserver } from './journal.ts';
 import { JournalModel } from './journal-model.ts';
+import { withScanner } from './journal-scanner.ts';
 import { LeaseReads } from './lease-reads.ts';
 import { MigratingJournal } from './migrating-journal.ts';
 import { NodeClients } from './node-clients.ts';

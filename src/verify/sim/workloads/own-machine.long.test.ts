@@ -168,3 +168,9 @@ describe('failureReport', () => {
     expect(report).toMatch(/ms {2}node 1 +node 2 +node 3/);
   });
 });
+
+test("a plan that would not run the user's machine is refused", async () => {
+  const own = { create: () => expect.unreachable(), command: () => 0 };
+  for (const plan of [{ singleFault: true }, { classes: ['vanish'] }] as const)
+    await expect(simulateMachine(own as never, { seed: 1, plan })).rejects.toThrow('would not run');
+});

@@ -2,6 +2,7 @@
 // so are their states while they are small. A non-deterministic apply() is reported at the first entry where two
 // replicas differ.
 
+import { invalid } from '../../../core/base/check-options.ts';
 import type { Codec } from '../../../core/base/json-codec.ts';
 import type { ReplyCodec } from '../../../core/engine/driver/driver-types.ts';
 import type { Machine } from '../../../core/engine/driver/machine.ts';
@@ -25,7 +26,9 @@ import type { HistoryRecorder } from '../../check/history.ts';
 import { HistoryRecorder as Recorder } from '../../check/history.ts';
 import { STEPS_MAX_DEFAULT } from '../../check/linearizability/wgl.ts';
 import type { Model } from '../../check/models.ts';
-import { simulateLibrary } from '../library-run.ts';
+import { hasOwnWorkload } from '../faults/plan-kinds.ts';
+import { drawPlan } from '../faults/swarm.ts';
+import { simulateCluster } from '../library-run.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { hashBytes, type Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
@@ -56,11 +59,16 @@ const STATE_BYTES_MAX = 16 * 1024;
 const STATE_EVERY = 64;
 
 /** Runs one seed with the user's machine. */
-export function simulateMachine<M extends AnyStateMachine>(
+export async function simulateMachine<M extends AnyStateMachine>(
   own: OwnMachine<M>,
   options: SimulateOptions,
 ): Promise<SimResult> {
-  return simulateLibrary({ ...options, stack: 'own' }, workloadOf(own));
+  const onOwnStack: SimulateOptions = { ...options, stack: 'own' };
+  if (hasOwnWorkload(drawPlan(onOwnStack)))
+    throw invalid(
+      "this plan is one of Kontiki's own simulations, and would not run your state machine. Remove `careless`, `declared`, `singleFault`, and the fault classes of instances, clients and backups.",
+    );
+  return simulateCluster(onOwnStack, workloadOf(own));
 }
 
 /** For sweep() and shrink(). */

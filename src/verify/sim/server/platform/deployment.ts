@@ -1,9 +1,9 @@
 // One release of the chart: a StatefulSet with `podManagementPolicy: Parallel`, whose volumes are kept.
 
 import type { ServerConfig } from '../../../../etcd/server/config/config.ts';
+import { REPLICAS_MAX } from '../../faults/server-plan.ts';
 import type { Endpoint } from '../../host/calls/connection.ts';
 import type { RunContext } from '../context.ts';
-import { REPLICAS_MAX } from '../plan.ts';
 import type { BackupVolume } from './backup-volume.ts';
 import { type LogLine, Pod } from './pod.ts';
 import { ordinals, type Values } from './values.ts';

@@ -1,9 +1,9 @@
 // The deployments of a run, and a record of the times at which the platform failed them.
 
+import { REPLICAS_MAX } from '../../faults/server-plan.ts';
 import type { Endpoint } from '../../host/calls/connection.ts';
 import { Prng } from '../../time/prng.ts';
 import type { RunContext } from '../context.ts';
-import { REPLICAS_MAX } from '../plan.ts';
 import { BackupVolume } from './backup-volume.ts';
 import { Deployment } from './deployment.ts';
 import { drawValues, type Values } from './values.ts';

@@ -1,5 +1,5 @@
 // The plans with exactly one fault in a healthy cluster of the default timing. Each kind of deployment lists its faults
-// here, injects one of them, and reports its calls to the oracle in outage.ts.
+// here, injects one of them, and reports its calls to the oracle in single/outage.ts.
 
 import { Prng } from '../time/prng.ts';
 import type { FaultClass, Plan } from '../types.ts';

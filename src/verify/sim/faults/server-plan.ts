@@ -1,4 +1,4 @@
-// The plan of a run of servers: its size, load and fault classes. platform/values.ts draws the servers' settings.
+// The plan of a run of servers: its size, load and fault classes. server/platform/values.ts draws the servers' settings.
 
 import { Prng } from '../time/prng.ts';
 import {

@@ -224,9 +224,18 @@ describe('a voter', () => {
   test.each([
     ['its leader', () => follower({ random: () => 0.9 })],
     ['a restart with leases', () => new Replica({ random: () => 0.9, leaseReads: true })],
+    [
+      'a restart that has ended its leases',
+      () => new Replica({ random: () => 0.9, hadLeaseReads: true }),
+    ],
   ])('§4.2.3: ignores candidates for exactly one election timeout after %s', (_, start) => {
     const r = start();
     expect(r.ticksUntil(() => r.hear('voteRequest', 3, PRE_VOTE).sent.length > 0)).toBe(10);
+  });
+
+  test('§6.4.1: a node that may have promised before its start campaigns on request only after an election timeout', () => {
+    const r = new Replica({ random: () => 0.9, hadLeaseReads: true });
+    expect(r.ticksUntil(() => r.do(CAMPAIGN).sent.length > 0)).toBe(10);
   });
 });
 

@@ -19,6 +19,12 @@ interface State {
   readonly transfers: readonly { rowid: number; number: number; at?: string | null }[];
 }
 
+/** The options of all nodes. An undefined one has its default. */
+export interface Settings {
+  readonly leaseReads?: boolean;
+  readonly thread?: boolean | undefined;
+}
+
 export class Bank {
   readonly root = temporaryDirectory();
   /** The last process of each node. */
@@ -27,7 +33,7 @@ export class Bank {
   /** The row that each acknowledged transfer has got. */
   readonly #rows = new Map<number, number>();
   readonly #program: string;
-  readonly #leaseReads: boolean | undefined;
+  readonly #settings: Settings;
   /** The most transfers that any caller has learned of. */
   #known = 0;
   readonly #stalePages: string[] = [];
@@ -39,8 +45,8 @@ export class Bank {
   #isRunning = true;
   #isOver = false;
 
-  constructor(program = 'bank-process.mjs', leaseReads?: boolean) {
-    this.#leaseReads = leaseReads;
+  constructor(program = 'bank-process.mjs', settings: Settings = {}) {
+    this.#settings = settings;
     this.#program = program;
     onTestFinished(async () => {
       this.#isOver = true;
@@ -66,9 +72,9 @@ export class Bank {
       id,
       version,
       thread: testMode.usesThread,
-      leaseReads: this.#leaseReads,
       peers: this.#peers,
       directory: join(this.root, `${id}`),
+      ...this.#settings,
     };
     const file = join(import.meta.dirname, this.#program);
     const child = fork(file, [JSON.stringify(options)], { silent: true, execArgv: [] });

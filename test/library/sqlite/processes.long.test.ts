@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { until } from '../../support/process-wait.ts';
 import { IS_PROOF, sampledInCi } from '../../support/proof.ts';
-import { Bank, IDS, WAIT_MS } from './process-bank.ts';
+import { Bank, IDS, type Settings, WAIT_MS } from './process-bank.ts';
 
 describe('processes with SQLite', { timeout: 600_000 }, () => {
   test('kill -9 of the leader, of a follower and of all', async () => {
@@ -68,8 +68,8 @@ describe('processes with SQLite', { timeout: 600_000 }, () => {
 
 describe('processes with transactions', { timeout: 600_000 }, () => {
   const TRANSFERS = IS_PROOF ? 500 : 40;
-  async function begin(leaseReads?: boolean): Promise<Bank> {
-    const bank = new Bank('database-process.mjs', leaseReads);
+  async function begin(settings?: Settings): Promise<Bank> {
+    const bank = new Bank('database-process.mjs', settings);
     await bank.begin(10, TRANSFERS);
     bank.addReaders();
     return bank;
@@ -116,23 +116,26 @@ describe('processes with transactions', { timeout: 600_000 }, () => {
   );
 
   if (IS_PROOF)
-    test('with leaseReads, pages stay current while each node freezes and crashes', async () => {
-      const bank = await begin(true);
-      for (const id of IDS) {
-        bank.signal(id, 'SIGSTOP');
-        bank.addCallerBeside(id);
-        await bank.progress(TRANSFERS);
-        bank.signal(id, 'SIGCONT');
-        await bank.progress(TRANSFERS);
-        await bank.stop('SIGKILL', id);
-        await bank.start(id);
-        await bank.state(id);
-      }
-      await bank.check();
-    });
+    test.each([{}, { leaseReads: true }])(
+      'with %j, pages stay current while each node freezes and crashes',
+      async settings => {
+        const bank = await begin({ ...settings, thread: undefined });
+        for (const id of IDS) {
+          bank.signal(id, 'SIGSTOP');
+          bank.addCallerBeside(id);
+          await bank.progress(TRANSFERS);
+          bank.signal(id, 'SIGCONT');
+          await bank.progress(TRANSFERS);
+          await bank.stop('SIGKILL', id);
+          await bank.start(id);
+          await bank.state(id);
+        }
+        await bank.check();
+      },
+    );
 
   test("a request's first read is current after a pause that has stopped both clocks", async () => {
-    const bank = new Bank('database-process.mjs');
+    const bank = new Bank('database-process.mjs', { thread: undefined });
     await bank.startAll();
     for (let round = 1; round <= (IS_PROOF ? 10 : 1); round++) {
       const leader = await bank.leader();

@@ -123,9 +123,9 @@ describe('processes with transactions', { timeout: 600_000 }, () => {
         for (const id of IDS) {
           bank.signal(id, 'SIGSTOP');
           bank.addCallerBeside(id);
-          await bank.progress(TRANSFERS);
+          await bank.progress(100);
           bank.signal(id, 'SIGCONT');
-          await bank.progress(TRANSFERS);
+          await bank.progress(100);
           await bank.stop('SIGKILL', id);
           await bank.start(id);
           await bank.state(id);

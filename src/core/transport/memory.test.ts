@@ -104,7 +104,8 @@ describe('MemoryNetwork', () => {
   test('links date from the time that the caller gives', async () => {
     let now = 5;
     const bench = new Bench({ now: () => now });
-    const [a] = [await bench.start(1), await bench.start(2)];
+    const a = await bench.start(1);
+    await bench.start(2);
     now = 9;
     bench.network.cut(1, 2);
     assert.deepEqual([a.link(2).since, a.link(2).problem], [9, 'the link is cut']);

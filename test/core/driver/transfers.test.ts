@@ -127,7 +127,10 @@ test.each(SEEDS)(
     const { driver, core, clock } = await scriptedDriver({ machine, limits, tickMs: 1e6 });
     /** One command at a time is timed, from its commit until it is applied. */
     let timed = null as { index: number; from: number } | null;
-    for (let step = 0, [committed, applied, lagMs] = [0, 0, 0]; step < 400; step++) {
+    let committed = 0;
+    let applied = 0;
+    let lagMs = 0;
+    for (let step = 0; step < 400; step++) {
       clock.skip(dice.pick([0, 1, 4, 5]));
       mayFinish = Number(applied < committed && dice.chance(0.6));
       const finishes = mayFinish === 1;

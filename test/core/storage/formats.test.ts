@@ -283,7 +283,9 @@ test.each([0, 700, MIB, 2 * MIB + 700])('a window shows the bytes of a file of %
   };
   const reader = await WindowReader.open({ read, size: async () => size } as never);
   assert.equal(reader.size, size);
-  for (let step = 0, [from, to] = [0, Math.min(size, MIB)]; step < 300; step++) {
+  let from = 0;
+  let to = Math.min(size, MIB);
+  for (let step = 0; step < 300; step++) {
     const at = Math.max(
       0,
       dice.pick([0, from, to, to - 512, size, size - 512]) + dice.between(-1, 1),

@@ -96,12 +96,10 @@ describe('results', () => {
       const write = () => results.write(async () => 0);
       const request = () => new RequestScope(node as never);
       let resumed!: Promise<void>;
-      const [first, second] = [
-        write().then(() => void (resumed = results.pause())),
-        write(),
-        write(),
-      ];
-      const follower = second!.then(() => [write(), write()][1]);
+      const first = write().then(() => void (resumed = results.pause()));
+      const second = write();
+      void write();
+      const follower = second.then(() => [write(), write()][1]);
       await first;
       for (let waiting = 2; waiting < size; waiting++) void write();
       await w.clock.turn();

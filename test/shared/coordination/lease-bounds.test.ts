@@ -35,7 +35,9 @@ describe.each(Object.entries(KINDS))('The holder of a %s', (_, ask) => {
     async ({ ttlMs, request, answer, confirmations }) => {
       const cluster = new LogCluster();
       const { clock } = cluster;
-      const [, holder, successor] = [cluster.add(), cluster.add(), cluster.add()];
+      cluster.add();
+      const holder = cluster.add();
+      const successor = cluster.add();
       holder.requestMs = Math.floor((request * ttlMs) / 3);
       holder.answerMs = Math.floor((answer * ttlMs) / 3);
       const times = { confirmed: NaN, gaveUp: NaN, dropped: NaN, succeeded: NaN };
@@ -70,7 +72,9 @@ describe.each(Object.entries(KINDS))('The holder of a %s', (_, ask) => {
   test('is not dropped earlier while a replaced leader still reports time', async () => {
     const cluster = new LogCluster();
     const { clock } = cluster;
-    const [, second, holder] = [cluster.add(), cluster.add(), cluster.add()];
+    cluster.add();
+    const second = cluster.add();
+    const holder = cluster.add();
     let heldAt = NaN;
     ask(holder, 9000, () => new Promise(() => (heldAt = clock.now())));
     await clock.until(() => heldAt >= 0);

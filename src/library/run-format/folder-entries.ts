@@ -4,7 +4,7 @@
 import { chmodSync, chownSync } from 'node:fs';
 import { PATH_BYTES_MAX, shortened } from './long-paths.ts';
 
-/** It is relative to the folder, which itself is ''. It has one character for each byte, so that any name survives. */
+/** A path relative to the folder, which itself is ''. It has one character for each byte, so that any name survives. */
 export type Path = string;
 
 export interface Access {
@@ -42,13 +42,16 @@ export interface LinkEntry {
 
 export type Entry = FileEntry | FolderEntry | LinkEntry;
 
-/** The argument for node:fs. */
+/** A path in the form that node:fs takes. */
 export type Located = string | Buffer;
 
 const BEYOND_ASCII = /[^ -~]/;
 const OUTSIDE = /^\/|(^|\/)\.\.?(\/|$)/;
 
-/** A deleted entry leaves an empty row until its id is used again, so a standby learns of it at any later time. */
+/**
+ * Encodes an entry for its row, or null for a deleted one. A deleted entry leaves an empty row until its id is used again,
+ * so a standby learns of it at any later time.
+ */
 export function encodeEntry(entry: Entry | null): Uint8Array {
   return Buffer.from(entry === null ? '' : JSON.stringify(entry), 'latin1');
 }
@@ -61,7 +64,10 @@ export function decodeEntry(bytes: Uint8Array): Entry | null {
   return entry;
 }
 
-/** A launcher keeps an entry for each file. One that is made by spreading takes half as much memory again. */
+/**
+ * Creates the entry of a file. A launcher keeps an entry for each file. One that is made by spreading takes half as much
+ * memory again.
+ */
 export function fileEntry(
   paths: readonly Path[],
   { mode, uid, gid }: Access,
@@ -85,7 +91,10 @@ export function secondsOf({ mtimeMs }: FileEntry): number | Date {
   return mtimeMs < 0 ? new Date(mtimeMs) : (mtimeMs + 0.0005) / 1000;
 }
 
-/** Only root can give a file away. A group that can't be kept gets no more rights than everybody has. */
+/**
+ * Sets the owner, group and mode of a path, as far as that is allowed. Only root can give a file away. A group that can't be
+ * kept gets no more rights than everybody has.
+ */
 export function setAccess(at: Located, { mode, uid, gid }: Access, present?: Access): void {
   const isSame = present?.uid === uid && present.gid === gid;
   const hasGroup = isSame || chown(at, uid, gid) || chown(at, -1, gid);
@@ -93,7 +102,7 @@ export function setAccess(at: Located, { mode, uid, gid }: Access, present?: Acc
   if (present?.mode !== given) chmodSync(at, given);
 }
 
-/** Returns false if that is not allowed, or the file system has no owners. */
+/** Changes the owner and group of a path. Returns false if that is not allowed, or the file system has no owners. */
 export function chown(at: Located, uid: number, gid: number): boolean {
   try {
     chownSync(at, uid, gid);
@@ -103,7 +112,10 @@ export function chown(at: Located, uid: number, gid: number): boolean {
   }
 }
 
-/** The result for a long path holds only for the next few calls, and until the next `await`. */
+/**
+ * Turns a path within `root` into an argument for node:fs. The result for a long path holds only for the next few calls, and
+ * until the next `await`.
+ */
 export function locate(root: string, path: Path): Located {
   const isShort = 3 * root.length + path.length < PATH_BYTES_MAX;
   if (isShort && !BEYOND_ASCII.test(path)) return path === '' ? root : `${root}/${path}`;

@@ -13,7 +13,10 @@ const SLASH = 0x2f;
 
 const opened: number[] = [];
 
-/** Throws as a system call would if the beginning of the path is missing. */
+/**
+ * On Linux, replaces the beginning of a path that is too long with an open descriptor of that folder. Throws as a system
+ * call would if the beginning of the path is missing.
+ */
 export function shortened(path: Buffer): Buffer {
   if (path.length <= PATH_BYTES_MAX || process.platform !== 'linux') return path;
   const end = path.lastIndexOf(SLASH, PATH_BYTES_MAX);

@@ -10,10 +10,10 @@ import { ByteReader, ByteWriter } from '../../core/engine/wire/bytes.ts';
 import { newestBytesOf, type Statements, type StoredPart, writePart } from './page-parts.ts';
 import { type Page, type PageRow, POINTER_TABLE } from './page-tables.ts';
 
-/** Must be committed before the first command. */
+/** The statement that adds the column `sequence` to the pointer. It must be committed before the first command. */
 export const ADD_SEQUENCE = `ALTER TABLE ${POINTER_TABLE} ADD COLUMN sequence DEFAULT 0`;
 
-/** The replies. Only `applied` may have changed anything. A command is `early` if its predecessor is missing. */
+/** The replies to a page command. Only `applied` may have changed anything. A command is `early` if its predecessor is missing. */
 export const PageReply = { applied: 0, deposed: 1, early: 2 } as const;
 
 export interface Position {
@@ -34,7 +34,10 @@ const ADVANCE = `UPDATE ${POINTER_TABLE} SET sequence = ?`;
 
 const writer = new ByteWriter();
 
-/** @param storedBytesOf Returns the bytes of a row before this part, if they are known. Its number must occur only once. */
+/**
+ * Encodes one part of a batch as a page command.
+ * @param storedBytesOf Returns the bytes of a row before this part, if they are known. Its number must occur only once.
+ */
 export function encodePageCommand(
   { epoch, sequence }: Position,
   { batch, pages, isStaged, end }: StoredPart,
@@ -55,7 +58,7 @@ export function encodePageCommand(
   return writer.copy();
 }
 
-/** Returns a PageReply. Throws if the command does not fit the tables. */
+/** Applies one page command to the tables. Returns a PageReply. Throws if the command does not fit the tables. */
 export function applyPageCommand(sql: Statements, command: Uint8Array): number {
   const commands = new PageCommands(sql);
   const reply = commands.apply(command);

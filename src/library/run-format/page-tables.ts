@@ -15,8 +15,9 @@ export const POINTER_TABLE = 'kontiki_run_pointer';
 export const BLOCKS_MAX = 2 ** 28;
 
 /**
- * A row counts only if its batch is at most that of the pointer, and its block is within the file. Of the rows for one
- * number, the one with the highest batch counts. A block without a row, or with an empty one, has only zeros.
+ * The statements that create the pointer and the table of pages. A row counts only if its batch is at most that of the
+ * pointer, and its block is within the file. Of the rows for one number, the one with the highest batch counts. A block
+ * without a row, or with an empty one, has only zeros.
  */
 export const PAGE_TABLES: readonly string[] = [
   `CREATE TABLE ${POINTER_TABLE} (format, cluster, epoch, batch, pageSize, pageCount, untidy)`,
@@ -84,7 +85,7 @@ const CHUNK_BYTES = 256 * 1024;
 export const ROWS_MAX = { blocks: 64, entries: 1024 };
 export const LAST_NUMBER = Number.MAX_SAFE_INTEGER;
 
-/** Throws if a newer release has written the tables. */
+/** Returns the pointer after checking its format. Throws if a newer release has written the tables. */
 export function checkedPointer(pointer: Pointer): Pointer {
   if (pointer.format <= FORMATS.folder) return pointer;
   throw new Error(
@@ -100,7 +101,7 @@ export function blockNumberOf(id: number, block: number): number {
   return id * BLOCKS_MAX + block;
 }
 
-/** Also gives the id of an entry's number. */
+/** The number of the row that stores the entry `id`. The function is its own inverse, so it also gives the id for a number. */
 export function entryNumberOf(id: number): number {
   return -1 - id;
 }

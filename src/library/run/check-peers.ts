@@ -25,7 +25,10 @@ export interface PeerCheck {
   readonly log: Log;
 }
 
-/** Rejects with the refusal. A silent peer delays it by the transport's timeout for a handshake. */
+/**
+ * Rejects if a new node's peers run the cluster whose data is in another launcher's folder nearby. A silent peer delays the
+ * check by the transport's timeout for a handshake.
+ */
 export async function checkPeers(check: PeerCheck): Promise<void> {
   const { paths, options, members } = check;
   if (members.declared === null || (await storedIdentity(options.dataDir!))?.begun) return;

@@ -45,7 +45,10 @@ export function dataDirOf(settings: DataSettings, given: string | undefined): st
   return targetOf(resolve(given ?? join(ownFolderOf(path), 'node')));
 }
 
-/** Rule `same-path`. Undefined without --dir. @param address The node's address for its peers. */
+/**
+ * The machine and path of this launcher's --dir, or undefined without that flag (rule `same-path`). `address` is the node's
+ * address for its peers.
+ */
 export function placeOf(settings: DataSettings, address: string): Place | undefined {
   if (!('dir' in settings)) return undefined;
   const machine = isLoopback(hostOf(address)) ? LOOPBACK_MACHINE : hostname();
@@ -91,7 +94,10 @@ function takeFolder(layout: Layout, nodePaths: readonly string[], log: Log): Dat
   };
 }
 
-/** @param outlivesMachine The node has peers or backups. */
+/**
+ * Throws if --file alone could lose the application's other data, and the user has not confirmed that there is none.
+ * @param outlivesMachine The node has peers or backups.
+ */
 export function checkConfirmed(settings: DataSettings, outlivesMachine: boolean): void {
   if ('dir' in settings || settings.isConfirmed || !outlivesMachine) return;
   throw invalid(

@@ -19,7 +19,10 @@ export interface Listening {
   readonly advertised: string;
 }
 
-/** Rule `bound-address`. An application stays on loopback, as it may have been without the launcher, unless HOST or a container opens it. */
+/**
+ * Chooses the address at which the launcher listens (rule `bound-address`). An application stays on loopback, as it may have
+ * been without the launcher, unless HOST or a container opens it.
+ */
 export function listeningOf(
   given: string | undefined,
   { self, declared }: DiskMembers,
@@ -40,7 +43,10 @@ export function listeningOf(
   return { host: given, isOpenToPeers, advertised: isAtOwn ? own : given };
 }
 
-/** Rule `trusted-proxies`. No default is right both with and without a load balancer. */
+/**
+ * The proxies to trust (rule `trusted-proxies`). Throws if none are given beyond loopback, because no default is right both
+ * with and without a load balancer.
+ */
 export function proxiesAt(host: string | undefined, given: Proxies | undefined): Proxies {
   if (given !== undefined || (host !== undefined && isLoopback(host))) return given ?? 'none';
   throw invalid(
@@ -53,7 +59,10 @@ export interface OwnPorts {
   readonly adminPort: number | undefined;
 }
 
-/** A port that the launcher has itself would relay to the launcher, or fail with a less clear error. */
+/**
+ * Throws if a port of --tcp is in use for something else. A port that the launcher has itself would relay to the launcher,
+ * or fail with a less clear error.
+ */
 export function checkTcpPorts(
   tcp: readonly TcpPort[],
   { port, adminPort }: OwnPorts,
@@ -93,7 +102,10 @@ function readyRequestOf(text: string): ReadyRequest {
   return { path: pathname + search, headers };
 }
 
-/** The launcher's variables have the peers' secret, and would make a node of an application that uses Kontiki itself. */
+/**
+ * The application's environment, without the KONTIKI_* variables. Those have the peers' secret, and would make a node of an
+ * application that uses Kontiki itself.
+ */
 export function childVariables(variables: Variables): Variables {
   return Object.fromEntries(
     Object.entries(withHiddenVariables(variables)).filter(([name]) => !/^\W?KONTIKI_/.test(name)),

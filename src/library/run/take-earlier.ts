@@ -17,7 +17,10 @@ export interface EarlierContext {
 
 const RETRY_MS = 1000;
 
-/** Rejects if the flag is refused. The folder then stays as it is, and also if the signal ends the wait. */
+/**
+ * Makes an earlier launcher's folder this launcher's own, if its cluster allows the flag. Rejects if the flag is refused.
+ * The folder then stays as it is, and also if the signal ends the wait.
+ */
 export async function takeEarlier(earlier: EarlierFolder, context: EarlierContext): Promise<void> {
   const { hasDir, log, signal } = context;
   const { path, target } = earlier;

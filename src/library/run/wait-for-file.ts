@@ -14,7 +14,7 @@ export interface FileWait {
   onWait(): Promise<void>;
 }
 
-/** Resolves to null if the signal ends the wait. */
+/** Repeats `take` until no other launcher holds the path. Resolves to null if the signal ends the wait. */
 export async function waitForFile<T>(take: () => T, wait: FileWait): Promise<T | null> {
   for (let logAt = 0; !wait.signal.aborted; await pause(POLL_MS)) {
     let problem: string;

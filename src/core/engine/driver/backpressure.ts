@@ -5,6 +5,7 @@
 import type { Message } from '../raft/messages.ts';
 import type { LogIndex, Term } from '../raft/types.ts';
 
+/** Holds back acknowledgements and refuses forwarded proposals while too many committed entries wait to be applied. */
 export class Backpressure {
   /** Nothing after this index is acknowledged; null while there is no backpressure. */
   #limit: LogIndex | null = null;

@@ -8,6 +8,7 @@ import type { RaftCore } from './driver-types.ts';
 /** A follower learns of a commit after this long to twice as long, plus the delay of the network. */
 const DELAY_MS = 2;
 
+/** Has the leader send its commit index on its own if no append carries it soon. */
 export class CommitNotifier {
   readonly #core: RaftCore;
   readonly #clock: Clock;

@@ -21,6 +21,7 @@ const ANNOUNCEMENT_PAUSE_MS = 100;
 /** A link that lasts this long does not belong to the process that sent the farewell. */
 const RETURNED_AFTER_MS = 5 * ANNOUNCEMENTS * ANNOUNCEMENT_PAUSE_MS;
 
+/** The error that stops a member whose committed history differs from its cluster's. */
 export class DivergedError extends KontikiError {
   readonly index: LogIndex;
 
@@ -38,7 +39,10 @@ export function divergedFromLeader(divergence: Divergence, words = LIBRARY_WORDI
   return new DivergedError(divergence.index, finding, words);
 }
 
-/** For a node that the other history does not list, so that it gets no appends to compare (members/removal.ts). */
+/**
+ * The DivergedError for a node that a peer with another history reports as removed. That history does not list the node, so
+ * it gets no appends to compare.
+ */
 export function divergedFromPeer(index: LogIndex, address: string, words: Wording): DivergedError {
   const peer = address === '' ? 'another member' : `the member at ${address}`;
   const finding =
@@ -47,7 +51,7 @@ export function divergedFromPeer(index: LogIndex, address: string, words: Wordin
   return new DivergedError(index, finding, words);
 }
 
-/** For a node that is damaged or knows of its removal, so that it runs no Raft core (repair.ts). */
+/** The DivergedError for a node that is damaged or knows of its removal, and so runs no Raft core (replica/repair.ts). */
 export function divergedFromCluster(index: LogIndex, words = LIBRARY_WORDING): DivergedError {
   const finding =
     `this member and its cluster have committed different entries from ${index} on. ` +

@@ -122,7 +122,7 @@ export const LIMITS: DriverLimits = {
 /** @internal The peers that a leader misses; empty on other nodes. */
 export type AbsentPeers = ReadonlyMap<NodeId, Absence>;
 
-/** @internal */
+/** @internal The way in which a peer is absent, and for how long. */
 export interface Absence {
   /** The peer has closed its connections and opened no new one. Otherwise it has never answered this leader. */
   readonly isGone: boolean;

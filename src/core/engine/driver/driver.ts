@@ -54,6 +54,7 @@ const DATA_UNUSABLE_CODES: ReadonlySet<ErrorCode> = new Set([
   'NON_DETERMINISTIC_APPLY',
 ]);
 
+/** Runs one Raft node: it starts and stops the node, and accepts its calls. */
 export class Driver {
   readonly id: NodeId;
   /** Resolves once all resources are released: to null after stop(), otherwise to the reason why the node failed. */

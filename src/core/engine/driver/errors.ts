@@ -71,7 +71,7 @@ const REFUSALS: Record<RefusalReason, readonly [ErrorCode, string]> = {
   stopped: ['STOPPED', 'the node is stopped'],
 };
 
-/** Refusals are definite: nothing was appended and nothing will be. */
+/** The error for a request that the core has refused. Refusals are definite: nothing was appended and nothing will be. */
 export function refusalError(reason: RefusalReason): KontikiError {
   const [code, text] = REFUSALS[reason];
   return new KontikiError(code, 'not-applied', `${text}.`);

@@ -7,7 +7,10 @@ import { KontikiError } from '../../base/errors.ts';
 import type { Halt } from '../raft/io.ts';
 import { divergedFromLeader } from './diverged.ts';
 
-/** The outcome is 'unknown': any pending call may take effect, because the others continue without this node. */
+/**
+ * The error that stops a node whose core has halted. The outcome is 'unknown': any pending call may take effect, because the
+ * others continue without this node.
+ */
 export function haltError(halt: Halt, words?: Wording): KontikiError {
   if (halt.kind === 'diverged') return divergedFromLeader(halt, words);
   if (halt.kind === 'twoLeaders')

@@ -21,6 +21,7 @@ const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 const TOO_SLOW =
   'commands arrive faster than the local state machine applies them. Try again after a short pause.';
 
+/** Collects the proposals of a turn, and submits them to the core in batches. */
 export class Intake {
   readonly #core: RaftCore;
   readonly #tracker: ProposalTracker;

@@ -18,6 +18,7 @@ interface LeaderChangeParts {
   resend(): void;
 }
 
+/** Reports each change of the leader to the parts of the driver and to its owner. */
 export class LeaderChanges {
   readonly #parts: LeaderChangeParts;
   #seenLeader: NodeId = NO_NODE;

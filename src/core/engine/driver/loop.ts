@@ -59,6 +59,7 @@ const ROUNDS_PER_TURN_MAX = 64;
 const SWEEP_MS = 50;
 const NO_READER: ReadSink = { ready() {}, failed() {} };
 
+/** Runs the turns of a node: it steps the core, and then persists, sends and applies what each Ready lists. */
 export class Loop implements TransportEvents {
   readonly core: RaftCore;
   readonly service: Service;

@@ -6,6 +6,7 @@ import type { Transport } from '../wire/transport.ts';
 import type { Backpressure } from './backpressure.ts';
 import { SentReceipts } from './sent-receipts.ts';
 
+/** Gathers the messages of a turn, and sends them together at its end. */
 export class Outgoing {
   readonly #transport: Transport;
   readonly #backpressure: Backpressure;

@@ -11,6 +11,7 @@ interface Sink {
 /** Limits the work per turn: creating the error for a call takes some microseconds. */
 const CALLS_PER_TURN_MAX = 4096;
 
+/** Fails the calls that an overloaded node refuses, a bounded number at a time. */
 export class OverloadRejections {
   readonly #clock: Clock;
   readonly #refused: Sink[] = [];

@@ -19,6 +19,7 @@ interface PresenceHost {
   stayedClosed(peer: NodeId): void;
 }
 
+/** Tracks which peers are connected, and which ones a leader finds absent. */
 export class PeerPresence {
   /** False until the first hint. With a transport that gives none, only timers act. */
   isReported = false;

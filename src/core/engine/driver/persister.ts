@@ -22,6 +22,7 @@ export interface PersisterHost {
   persistFailed(error: Error): void;
 }
 
+/** Writes each Ready to storage, and releases the messages that depend on it once it is durable. */
 export class Persister {
   readonly #store: LogStore;
   readonly #host: PersisterHost;

@@ -54,6 +54,7 @@ const TRANSIENT_REFUSALS: ReadonlySet<RefusalReason> = new Set<RefusalReason>([
   'transferring',
 ]);
 
+/** Tracks each proposal of this node until its sink has an answer. */
 export class ProposalTracker {
   readonly #limits: TrackerLimits;
   readonly #unplaced = new Map<number, ProposalBatch>();

@@ -32,6 +32,7 @@ export interface ReadLimits {
   readonly firstNumber: number;
 }
 
+/** Groups linearizable reads into ReadIndex requests, and answers each read once its index is applied. */
 export class ReadRounds {
   readonly #limits: ReadLimits;
   #waiting: Group[] = [];

@@ -8,6 +8,7 @@ import type { NodeId } from '../raft/types.ts';
 /** A follower gets at most one receipt a turn, so this is far more than a broken link loses. */
 const KEPT_MAX = 256;
 
+/** The latest receipts for forwarded proposals, kept so that they can be sent again after a broken link. */
 export class SentReceipts {
   readonly #kept: ForwardReceipt[] = [];
   #next = 0;

@@ -22,6 +22,7 @@ interface ServiceParts {
   step(input: Input): void;
 }
 
+/** Holds the restrictions of a node that is out of service, but still votes and stores the log. */
 export class Service {
   readonly #parts: ServiceParts;
   #restriction = UNRESTRICTED;
@@ -85,7 +86,7 @@ export function stallText(fault: KontikiError): string {
   return `its state machine has stalled: ${fault.text.replace(/\.$/, '')}`;
 }
 
-/** Its code makes sessions, locks and jobs try again. */
+/** The error for a call on a node that is out of service. Its code makes sessions, locks and jobs try again. */
 export function outOfServiceError(refusal: string): KontikiError {
   return new KontikiError(
     'NO_LEADER',

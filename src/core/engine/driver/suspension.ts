@@ -3,6 +3,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 
+/** Detects that the machine was suspended, by comparing the wall clock with the monotonic one. */
 export class SuspensionDetector {
   readonly #clock: Clock;
   /** The two clocks may drift apart by this much in `windowMs`, because NTP adjusts the wall clock. */

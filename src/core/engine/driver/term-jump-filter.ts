@@ -7,6 +7,7 @@ import type { Term } from '../raft/types.ts';
 /** More than a node misses in ten days with an election every second. */
 const TERM_JUMP_MAX = 1_000_000;
 
+/** Filters out messages whose term is implausibly far ahead of this node's. */
 export class TermJumpFilter {
   readonly #log: (text: string) => void;
   #hasLogged = false;

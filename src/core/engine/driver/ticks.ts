@@ -23,6 +23,7 @@ interface TickHost {
   batchesTicks(): boolean;
 }
 
+/** Turns elapsed time into ticks for the core. */
 export class Ticks {
   readonly #core: RaftCore;
   readonly #clock: Clock;

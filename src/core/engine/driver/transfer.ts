@@ -5,6 +5,7 @@ import type { NodeId } from '../raft/types.ts';
 import type { RaftCore, ReadSink } from './driver-types.ts';
 import { refusalError } from './errors.ts';
 
+/** Tracks an operator's leadership transfer, from the request to its outcome. */
 export class Transfer {
   readonly #core: RaftCore;
   readonly #timeoutMs: number;

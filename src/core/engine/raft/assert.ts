@@ -1,5 +1,6 @@
 // Assertions, which stay on in production: a replica with corrupt state must stop rather than spread it.
 
+/** The error of a failed assertion. */
 export class AssertionError extends Error {
   constructor(fact: string) {
     super(`raft: assertion failed: ${fact}`);
@@ -7,7 +8,7 @@ export class AssertionError extends Error {
   }
 }
 
-/** `fact` states, positively, what must be true. */
+/** Throws an AssertionError unless the condition holds. `fact` states, positively, what must be true. */
 export function assert(condition: boolean, fact: string): asserts condition {
   if (!condition) throw new AssertionError(fact);
 }

@@ -3,7 +3,7 @@
 import type { Core } from './core.ts';
 import type { LogIndex, SnapshotMeta } from './types.ts';
 
-/** Keeps trailing entries, so that a follower a little behind needs no snapshot. */
+/** Compacts the log in memory after a snapshot. It keeps trailing entries, so that a follower a little behind needs no snapshot. */
 export function compact(core: Core, meta: SnapshotMeta, obsoleteIndex: LogIndex = 0): void {
   const { log, config } = core;
   const { index } = meta.last;

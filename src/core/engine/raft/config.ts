@@ -2,7 +2,7 @@
 
 import type { NodeId } from './types.ts';
 
-/** Optional settings default to their value in DEFAULTS. */
+/** The settings of a Raft core. Optional settings default to their value in DEFAULTS. */
 export interface RaftConfig {
   readonly id: NodeId;
   /** A follower campaigns after this many to twice as many ticks without a leader. */

@@ -125,7 +125,10 @@ export interface Receipt {
   readonly refusal: RefusalReason | null;
 }
 
-/** A read may be served once the state machine has applied `index`; null: ask again. */
+/**
+ * The answer to a request for a read index. The read may be served once the state machine has applied `index`. If that is
+ * null, the driver must ask again.
+ */
 export interface ReadState {
   readonly read: number;
   readonly index: LogIndex | null;

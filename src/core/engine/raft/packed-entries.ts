@@ -19,6 +19,7 @@ interface PackedBlock {
 /** A block that is not packed has holes in the place of dropped entries. */
 type Block = PackedBlock | (Entry | undefined)[];
 
+/** Stores the entries that a log keeps before its snapshot in a compact form. */
 export class PackedEntries {
   length = 0;
   readonly #blocks: Block[] = [];

@@ -28,7 +28,7 @@ import {
 
 // ---------------------------------------------------------------------------- leader: own log
 
-/** Lead2: the command goes to the local log first; flushAppends() sends it with the next Ready. */
+/** Appends proposals to the leader's own log (Lead2). flushAppends() sends them with the next Ready. */
 export function appendProposals(
   core: Core,
   role: LeaderRole,

@@ -7,12 +7,15 @@ import type { Message } from './messages.ts';
 import type { RoleName } from './report.ts';
 import type { LogId, LogIndex, NodeId, Term } from './types.ts';
 
-/** Raised when a field changes its meaning; readers refuse what they don't know. */
+/**
+ * The version of the trace format. It rises when a field changes its meaning, and readers refuse a version that they don't
+ * know.
+ */
 export const TRACE_VERSION = 1;
 
 /**
- * Figure 2 and Figure 13 by their place in the paper; beyond them the dissertation's section.
- * docs/internals/figure-2.md lists each with its function and its test.
+ * The id of a rule that a trace cites: its place in Figure 2 or Figure 13 of the paper, or else a section of the
+ * dissertation. docs/internals/figure-2.md lists each with its function and its test.
  */
 export type Rule =
   | 'AE1'

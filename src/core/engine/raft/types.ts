@@ -1,7 +1,7 @@
 // The data types of the core: ids, entries, configurations and persistent state. They are plain data, so that every
 // layer (disk, wire, simulator, playground) can use them without importing the algorithm.
 
-/** Safe integers; 64-bit ids of the outside world are narrowed before they come here. */
+/** A Raft term. Like indexes and node ids, it is a safe integer: 64-bit ids from outside are narrowed before they come here. */
 export type Term = number;
 export type LogIndex = number;
 export type NodeId = number;
@@ -19,6 +19,7 @@ export const ORIGIN: LogId = { term: 0, index: 0 };
 export const NO_DATA: Uint8Array = new Uint8Array(0);
 
 /**
+ * The kind of a log entry.
  * - `command`: a client's bytes, given to the state machine.
  * - `noop`: opens a term (dissertation §6.4); its data is empty, or the leadership's mark.
  * - `config`: carries a whole configuration, in force as soon as it is in the log (§4.1).
@@ -67,7 +68,7 @@ export type ConfigChange =
   | { readonly kind: 'addLearner'; readonly node: NodeId }
   | { readonly kind: 'remove'; readonly node: NodeId };
 
-/** Persisted before any message that depends on it (Figure 2, persistent state). */
+/** The state of Figure 2 that is persisted beside the log, before any message that depends on it is sent. */
 export interface HardState {
   readonly currentTerm: Term;
   /** NO_NODE while this term's vote is not given. */

@@ -9,7 +9,7 @@
 
 import type { Volume } from '../../base/files.ts';
 
-/** Paths are relative to the disk's root, with `/` between parts and no `..`. */
+/** A path relative to the disk's root, with `/` between parts and no `..`. */
 export type Path = string;
 
 export type Done = (error: Error | null) => void;

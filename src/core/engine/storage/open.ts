@@ -232,6 +232,7 @@ interface Parts {
   readonly recovered: PersistentState | null;
 }
 
+/** The log store in a data directory, with its write-ahead log and its snapshot files. */
 export class FileLogStore implements LogStore, UnverifiedFolders {
   #identity: Identity;
   readonly hasSetAside: boolean;

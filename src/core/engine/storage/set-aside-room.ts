@@ -5,7 +5,10 @@ import { join } from '../../base/path.ts';
 import { DATABASE_DIR, hasSetAside, type SetAsideRoom } from './set-aside.ts';
 import { SNAPSHOT_DIR } from './snapshots/files.ts';
 
-/** The estimate is the smallest state among the folders, so that it refuses no repair that would fit. */
+/**
+ * Lists the folders that were set aside, and estimates the room that a new replica needs. The estimate is the smallest state
+ * among the folders, so that it refuses no repair that would fit.
+ */
 export function measureSetAside(files: Files, dir: string): SetAsideRoom {
   const folders = files
     .readdirSync(dir)
@@ -17,7 +20,7 @@ export function measureSetAside(files: Files, dir: string): SetAsideRoom {
   return { folders, neededBytes, freeBytes: files.volumeOf(dir).freeBytes };
 }
 
-/** A folder that is missing or unreadable counts as empty. */
+/** The bytes on disk of the largest file in a folder or below it. A folder that is missing or unreadable counts as empty. */
 export function largestFileIn(files: Files, folder: string): number {
   const sizeOf = (name: string): number => {
     const { kind, usedBytes } = files.lstatSync(join(folder, name))!;

@@ -59,7 +59,7 @@ export interface RepairableStore extends DamagedStore {
   setAside(next: Identity, reason: string, facts?: SetAsideFacts): Promise<string>;
 }
 
-/** Implemented by a store on a disk. */
+/** Lists the folders that were set aside without verification. A store on a disk implements it. */
 export interface UnverifiedFolders {
   /** The paths of the folders that had the file `UNVERIFIED` when the store was opened. */
   readonly unverified: readonly string[];
@@ -99,7 +99,7 @@ export function hasSetAside(names: readonly string[]): boolean {
   return names.some(name => SET_ASIDE.test(name));
 }
 
-/** `names` lists the data directory. */
+/** The paths of the folders that were set aside and have the file `UNVERIFIED`. `names` lists the data directory. */
 export async function findUnverified(disk: Disk, names: readonly string[]): Promise<string[]> {
   const found: string[] = [];
   for (const name of names.filter(name => SET_ASIDE.test(name))) {

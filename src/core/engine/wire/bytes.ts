@@ -15,6 +15,7 @@ const CAPACITY_MAX = 1024 * 1024 * 1024;
 const COPY_LOOP_BYTES = 24;
 const TWO_32 = 0x1_0000_0000;
 
+/** Writes numbers and bytes into a reusable buffer that grows as needed. */
 export class ByteWriter {
   #bytes: Uint8Array;
   #length = 0;
@@ -148,6 +149,7 @@ function checkUnsigned(value: number): void {
   }
 }
 
+/** Reads numbers and bytes from an array, and throws a WireError instead of reading past its end. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
   readonly #end: number;

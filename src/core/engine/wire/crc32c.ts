@@ -72,7 +72,7 @@ function byTables(bytes: Uint8Array, from: number, to: number, previous: number)
   return ~crc >>> 0;
 }
 
-/** More zeros than this in a row take more than one call of crc32cZeros(). */
+/** The most zeros that one call of crc32cZeros() covers. */
 export const ZEROS_MAX = 511;
 
 /** The effect of n zero bytes on each of the 32 bits of a checksum: row n, one column per bit. */

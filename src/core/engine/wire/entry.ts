@@ -19,7 +19,7 @@ import {
 } from '../raft/types.ts';
 import { type ByteReader, type ByteWriter, WireError } from './bytes.ts';
 
-/** Bounds what one message or log record can make a decoder allocate. */
+/** The most entries in one message or log record. It bounds what a decoder allocates. */
 export const ENTRIES_PER_RUN_MAX = 65_536;
 const NODES_PER_LIST_MAX = 4096;
 /** An impossible voter count in snapshot metadata, which signals that leadership marks come first. */
@@ -92,7 +92,10 @@ function encodeEntry(writer: ByteWriter, entry: Entry, previousTerm: number): vo
   encodeConfiguration(writer, entry.config);
 }
 
-/** The data of the entries are views of the reader's bytes, which must not change afterwards. */
+/**
+ * Reads the entries that encodeEntries() has written. The data of the entries are views of the reader's bytes, which must
+ * not change afterwards.
+ */
 export function decodeEntries(reader: ByteReader): Entry[] {
   const count = reader.count(2, ENTRIES_PER_RUN_MAX);
   const entries: Entry[] = [];
@@ -152,7 +155,7 @@ function decodeNodes(reader: ByteReader, count = reader.varint()): NodeId[] {
   return nodes;
 }
 
-/** Without leadership marks, the encoding is the one that every release can read. */
+/** Writes a snapshot's metadata. Without leadership marks, the encoding is the one that every release can read. */
 export function encodeSnapshotMeta(writer: ByteWriter, meta: SnapshotMeta): void {
   writer.varint(meta.last.term);
   writer.varint(meta.last.index);

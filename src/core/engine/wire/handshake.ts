@@ -27,11 +27,11 @@ const MAGIC = 0x4b544e4b;
 /** The first two bytes of a TLS connection. */
 const TLS_HANDSHAKE = 0x0316;
 
-/** `messages`: consensus traffic. `snapshot`: bulk chunks on a connection of their own. */
+/** The traffic that a link carries. `messages`: consensus traffic. `snapshot`: bulk chunks on a connection of their own. */
 export type LinkPurpose = 'messages' | 'snapshot';
 /** A connection on which the accepting side sends, because it has failed to dial the other side. */
 export type ReversePurpose = `reverse-${LinkPurpose}`;
-/** `question`: a probe, in which only the two hellos are exchanged. */
+/** The purpose that a hello states for its connection. `question` is a probe, in which only the two hellos are exchanged. */
 export type HelloPurpose = LinkPurpose | ReversePurpose | 'question';
 const PURPOSES: readonly HelloPurpose[] = [
   'messages',
@@ -117,7 +117,7 @@ export function newestVersionIn(head: Uint8Array): number {
   return head[VERSIONS_AT + 1]!;
 }
 
-/** Takes exactly the bytes of one hello. */
+/** Decodes a hello. `bytes` must hold exactly one. */
 export function decodeHello(bytes: Uint8Array): Hello {
   if (bytes.length < HELLO_BYTES) throw new WireError('a hello of the wrong size');
   if (bytes.length !== helloBytes(bytes)) throw new WireError('a hello of the wrong size');

@@ -25,8 +25,8 @@ export interface TransportEvents {
 }
 
 /**
- * @internal `closed`: the peer has closed its connection, and none is left. `gone` is a hint that the peer's process has
- * ended: its address refuses connections too, or another process answers there.
+ * @internal The state of the connections with a peer. `closed`: the peer has closed its connection, and none is left. `gone`
+ * is a hint that the peer's process has ended: its address refuses connections too, or another process answers there.
  */
 export type Presence = 'connected' | 'disconnected' | 'closed' | 'gone';
 
@@ -146,6 +146,7 @@ export interface LinkEvent {
 
 export type TransportErrorCode = 'ADDRESS_IN_USE' | 'CANNOT_LISTEN' | 'BAD_ADDRESS' | 'CLOSED';
 
+/** An error of a transport. */
 export class TransportError extends Error {
   readonly code: TransportErrorCode;
   constructor(code: TransportErrorCode, message: string, options?: { cause?: unknown }) {

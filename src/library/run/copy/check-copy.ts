@@ -33,7 +33,7 @@ interface Findings {
 }
 
 /**
- * A file that has its stamp is not read.
+ * Compares the copy on the disk with the cluster's data. A file that has its stamp is not read.
  * @param stampsMs How long it compares stamps.
  * @param onProgress Gets the share of the comparison that is done.
  */

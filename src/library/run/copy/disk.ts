@@ -13,10 +13,10 @@ import {
 } from '../../run-format/folder-entries.ts';
 import type { Steps } from './steps.ts';
 
-/** The launcher can change a folder with these bits. */
+/** The permission bits that let the launcher change a folder that it owns. */
 export const OWNER_BITS = 0o700;
 
-/** Null if the path has gone, or has become something else. */
+/** Runs a file system call. Returns null if the path has gone, or has become something else. */
 export function unlessGone<T>(call: () => T): T | null {
   try {
     return call();
@@ -26,7 +26,7 @@ export function unlessGone<T>(call: () => T): T | null {
   }
 }
 
-/** Follows no link. */
+/** The attributes of a path, or null if it has gone. Follows no link. */
 export function statAt(root: string, path: Path): fs.BigIntStats | null {
   const options = { bigint: true, throwIfNoEntry: false } as const;
   return unlessGone(() => fs.lstatSync(locate(root, path), options) ?? null);
@@ -41,7 +41,7 @@ export function targetAt(root: string, path: Path): Path | null {
   return unlessGone(() => fs.readlinkSync(locate(root, path), 'latin1'));
 }
 
-/** A file loses the bits that would let it run as its owner. */
+/** The mode, owner and group in a path's attributes. A file loses the bits that would let it run as its owner. */
 export function accessIn(stat: fs.BigIntStats): Access {
   const mode = Number(stat.mode) & (stat.isDirectory() ? 0o3777 : 0o777);
   return { mode, uid: Number(stat.uid), gid: Number(stat.gid) };
@@ -68,7 +68,8 @@ export function* walk(
 }
 
 /**
- * Unlike rm(), it takes any name and depth, and folders that the application has made read-only.
+ * Removes a path with its contents. Unlike rm(), it takes any name and depth, and folders that the application has made
+ * read-only.
  * @param attempt Makes each call. By default, the first error ends the removal.
  */
 export function* removeAt(
@@ -96,7 +97,7 @@ export function* removeAt(
   }
 }
 
-/** Leaves only what the launcher can't remove, such as the files in a folder of another user. */
+/** Removes a folder as far as the launcher can. The files in a folder of another user stay, for example. */
 export function removeWhatCan(root: string): Steps {
   return removeAt(root, '', call => {
     try {
@@ -143,7 +144,10 @@ export function unlock(root: string, folder: Path, { mode }: fs.BigIntStats): vo
     fs.chmodSync(locate(root, folder), Number(mode) | OWNER_BITS);
 }
 
-/** Keeps a folder that is there, with its contents. The launcher can change it whatever its mode. */
+/**
+ * Creates the folder of an entry. Keeps a folder that is there, with its contents. The launcher can change it whatever its
+ * mode.
+ */
 export function* makeFolder(root: string, entry: FolderEntry): Steps<fs.BigIntStats> {
   const [path] = entry.paths as [Path];
   let stat = statAt(root, path);

@@ -26,7 +26,10 @@ export function createFile(at: Located): void {
   fs.closeSync(fs.openSync(at, 'wx', OWN_MODE));
 }
 
-/** The application may have made the file read-only. finishFile() gives it its mode again. */
+/**
+ * Opens a file of the copy for reading and writing. The application may have made the file read-only. finishFile() gives it
+ * its mode again.
+ */
 export function openFile(root: string, { entry }: Item): number {
   const at = locate(root, entry.paths[0]!);
   const flags = fs.constants.O_RDWR | fs.constants.O_NOFOLLOW;
@@ -97,7 +100,10 @@ function afterHole(file: number, { id, entry }: Item, stored: StoredPages, first
   return withData === first ? first : Math.min(withData, stored.nextStagedBlock(id, first));
 }
 
-/** Any later write changes the time of modification that it sets, so the stamp can be trusted at once. */
+/**
+ * Gives a written file its size, permissions and time of modification, and stamps it. Any later write changes that time, so
+ * the stamp can be trusted at once.
+ */
 export function* finishFile(root: string, item: Item): Steps {
   const entry = item.entry as FileEntry;
   const at = locate(root, entry.paths[0]!);

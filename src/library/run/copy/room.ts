@@ -22,13 +22,13 @@ export class NoRoom extends Error {
   }
 }
 
-/** Also for the error of a system call that has found the disk full in spite of the check. */
+/** The NoRoom that an error stands for, or null. A system call may find the disk full in spite of the check. */
 export function noRoomIn(error: unknown): NoRoom | null {
   if (error instanceof NoRoom) return error;
   return hasCode(error, 'ENOSPC', 'EDQUOT') ? new NoRoom(SPARE_BYTES, SPARE_BYTES) : null;
 }
 
-/** Null on a file system that reports no sizes. */
+/** The free bytes of the folder's file system, or null if it reports no sizes. */
 export function freeBytesIn(folder: string): number | null {
   const { bavail, bsize, blocks } = fs.statfsSync(folder);
   return blocks === 0 ? null : bavail * bsize;
@@ -44,7 +44,10 @@ export function checkRoom(path: string, growth: number): void {
   if (lacking > 0) throw new NoRoom(lacking, growth);
 }
 
-/** The size of a file with holes says nothing about its room, which is checked before each write instead. */
+/**
+ * The room to check for before an entry is written: 0 except for a file without holes. The size of a file with holes says
+ * nothing about its room, which is checked before each write instead.
+ */
 export function roomOf(entry: Entry | null | undefined): number {
   return entry?.kind === 'file' && entry.holes === undefined ? roomFor(entry.size) : 0;
 }

@@ -30,7 +30,7 @@ export async function inSlices<T>(steps: Steps<T>): Promise<T> {
   }
 }
 
-/** For the progress of long work. The first call that gets through comes after ten seconds. */
+/** Limits the progress reports of long work to one in ten seconds. The first call that gets through comes after ten seconds. */
 export function everyTenSeconds<T>(report: (value: T) => void): (value: T) => void {
   let nextAt = performance.now() + PROGRESS_MS;
   return value => {

@@ -25,7 +25,7 @@ export type News = ReadonlyMap<number, Entry | null>;
 /** The files that the update changes, each with whether it had its stamp before. */
 type Changed = Map<Item, boolean>;
 
-/** @param news Those from the batch `from` to that of `stored`. */
+/** Updates the copy from the batch `from` to that of `stored`. `news` has the entries that have changed between the two. */
 export function* updateCopy(copy: Copy, from: number, news: News, stored: StoredPages): Steps {
   const { root, tree } = copy;
   const changed: Changed = new Map();

@@ -28,8 +28,9 @@ export interface HomeFacts {
 }
 
 /**
- * `own`: the launcher uses its own folder, and creates it if necessary. `earlier`: the node opens in that folder, which becomes
- * the launcher's own if the pointer allows this flag. The others are refusals.
+ * The decision about the folder in which a launcher opens its node. `own`: the launcher uses its own folder, and creates it
+ * if necessary. `earlier`: the node opens in that folder, which becomes the launcher's own if the pointer allows this flag.
+ * The others are refusals.
  */
 export type Home =
   | { readonly kind: 'own' }
@@ -58,7 +59,10 @@ export function backupRefusalOf(stored: DataKind, hasDir: boolean): string | nul
   return null;
 }
 
-/** A node that starts empty beside its own data could bootstrap a cluster with an empty database. */
+/**
+ * Decides in which folder the launcher opens its node, or refuses to start. A node that starts empty beside its own data
+ * could bootstrap a cluster with an empty database.
+ */
 export function homeOf(facts: HomeFacts): Home {
   return facts.hasDir ? homeWithDir(facts) : homeWithFile(facts);
 }

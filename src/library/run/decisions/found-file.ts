@@ -29,8 +29,9 @@ export interface FileFacts {
 }
 
 /**
- * `offer` and `adopt` leave the file in place until this launcher wins the election and replicates it. `report` leaves it
- * too, and makes the cluster wait. `reuse` overwrites the file with the cluster's pages, and is the only action that deletes data.
+ * The launcher's action for data that it finds at the application's path. `offer` and `adopt` leave the file in place until
+ * this launcher wins the election and replicates it. `report` leaves it too, and makes the cluster wait. `reuse` overwrites
+ * the file with the cluster's pages, and is the only action that deletes data.
  */
 export type FileAction = 'block' | 'reuse' | 'setAside' | 'offer' | 'adopt' | 'report';
 

@@ -27,7 +27,7 @@ export function mayBeCode(path: string, workingDirectory: string, dir: string): 
   return !isWithin(dir, `${workingDirectory}/${top}`);
 }
 
-/** Also true for `folder` itself. */
+/** Whether `path` is `folder` or lies below it. */
 export function isWithin(path: string, folder: string): boolean {
   return folder === '/' || path === folder || path.startsWith(`${folder}/`);
 }

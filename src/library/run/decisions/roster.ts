@@ -94,7 +94,10 @@ export const EMPTY_ROSTER: Roster = {
   launchers: {},
 };
 
-/** A launcher has started. All offers end, because their launchers may have stopped, and the files changed since. */
+/**
+ * The roster change for a launcher that has started. All offers end, because their launchers may have stopped, and the files
+ * changed since.
+ */
 export function registered(
   id: NodeId,
   { release, hasBackups, ignored }: Pick<LauncherRecord, 'release' | 'hasBackups' | 'ignored'>,
@@ -169,7 +172,10 @@ export function stoppedServing(epoch: number, reason: string | null): RosterChan
     roster.serving?.epoch === epoch ? { ...roster, serving: null, ...stop } : roster;
 }
 
-/** @param isOnTrial The release is new, and has not served for long. Its node is then no longer ready, which stops a rollout. */
+/**
+ * The roster change that records a failure of the application.
+ * @param isOnTrial The release is new, and has not served for long. Its node is then no longer ready, which stops a rollout.
+ */
 export function failed(id: NodeId, failure: FailedStart, isOnTrial: boolean): RosterChange {
   const mark = withLauncher(id, own => ({ ...own, proven: null, hasFailed: true }));
   return roster => ({ ...choosing(id, false)(isOnTrial ? mark(roster) : roster), failure });

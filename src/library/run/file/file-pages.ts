@@ -17,7 +17,7 @@ export interface Header extends FileSize {
   readonly isWal: boolean;
 }
 
-/** Null unless the file begins as an unencrypted SQLite database does. */
+/** Reads the header of an open database file. Null unless the file begins as an unencrypted SQLite database does. */
 export function headerOf(file: number): Header | null {
   const bytes = Buffer.alloc(MODE_AT + 1);
   fs.readSync(file, bytes, 0, bytes.length, 0);
@@ -28,7 +28,7 @@ export function headerOf(file: number): Header | null {
   return { pageSize, pageCount, isWal: bytes[MODE_AT] === 2 };
 }
 
-/** Opens and closes the file, so SQLite must not have it open in this process. */
+/** As headerOf(), for a path. It opens and closes the file, so SQLite must not have it open in this process. */
 export function headerAt(path: string): Header | null {
   const file = fs.openSync(path, 'r');
   try {

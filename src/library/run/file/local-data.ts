@@ -176,7 +176,10 @@ export abstract class LocalData {
   }
 }
 
-/** Other errors come from the node's state, or end the launcher's work, and a new copy would not help. */
+/**
+ * Whether the error comes from a system call. Other errors come from the node's state, or end the launcher's work, and a new
+ * copy would not help.
+ */
 export function isOfSystem(error: unknown): boolean {
   return error instanceof Error && 'syscall' in error;
 }
@@ -185,7 +188,10 @@ export function ownFolderOf(path: string): string {
   return `${path}.kontiki`;
 }
 
-/** SQLite keeps its WAL beside the target of a link. That target need not exist yet. */
+/**
+ * The real path that a path leads to, through all links. SQLite keeps its WAL beside the target of a link. That target need
+ * not exist yet.
+ */
 export function targetOf(path: string): string {
   let target = path;
   for (let i = 0; i < LINKS_MAX; i++) {

@@ -8,7 +8,10 @@ const ARCHIVES = ['\x1f\x8b\b', 'PK\x03\x04', '\x28\xb5\x2f\xfd', '\xfd7zXZ', 'B
 const TAR_MAGIC_AT = 257;
 const SQL_TEXT = /^(\xef\xbb\xbf)?\s*(--|\/\*|(PRAGMA|BEGIN|CREATE|INSERT|DROP|SET)\b)[^\0]*$/i;
 
-/** Opens and closes the file, so SQLite must not have it open in this process. */
+/**
+ * The error for a file that is no SQLite database, which says what it seems to be. This opens and closes the file, so SQLite
+ * must not have it open in this process.
+ */
 export function notSqliteError(path: string): Error {
   const head = headOf(path);
   if (ARCHIVES.some(magic => head.startsWith(magic)) || head.startsWith('ustar', TAR_MAGIC_AT))

@@ -151,7 +151,7 @@ export class PathRecord {
   }
 }
 
-/** Without a record that it can read, the launcher takes any file for the user's. */
+/** Reads the record in a launcher's folder. Without a record that it can read, the launcher takes any file for the user's. */
 export function recordedIn(folder: string): Recorded {
   try {
     const { format, ...recorded } = JSON.parse(fs.readFileSync(join(folder, RECORD), 'utf8'));

@@ -10,7 +10,7 @@ export function statOf(path: string): fs.Stats | undefined {
   return fs.statSync(path, { throwIfNoEntry: false });
 }
 
-/** Changes with any write to the database. */
+/** A stamp of the database's files, which changes with any write to the database. */
 export function stampOf(path: string): string {
   const stats = DATA_ENDS.map(end => statOf(path + end));
   return stats.map(one => (one?.size ? `${one.ino}/${one.size}/${one.ctimeMs}` : '')).join();

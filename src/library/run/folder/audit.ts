@@ -22,7 +22,10 @@ export interface AuditParts {
   onUnreported(path: Path): void;
 }
 
-/** Call it between batches, when the tree has every change for which no event is pending. */
+/**
+ * Checks one file or folder for changes that no event has reported. Call it between batches, when the tree has every change
+ * for which no event is pending.
+ */
 export function audit(item: Item, parts: AuditParts): void {
   const [path] = item.entry.paths;
   if (path === undefined || parts.reserved.has(path) || parts.isIgnored(path)) return;

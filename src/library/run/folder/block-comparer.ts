@@ -11,8 +11,8 @@ import { IS_LINUX, nextData } from '../system/linux.ts';
 import type { NextBatch } from './next-batch.ts';
 
 /**
- * Between two steps, the caller may send full parts. `land` asks that all parts so far be in the local state, and a promise
- * that the caller wait for it.
+ * The steps of reading the folder's changes. Between two steps, the caller may send full parts. `land` asks that all parts
+ * so far be in the local state, and a promise that the caller wait for it.
  */
 export type ReadSteps<T = void> = Generator<undefined | 'land' | Promise<void>, T>;
 

@@ -38,7 +38,10 @@ export interface Paths {
   readonly dataDir: string;
 }
 
-/** It holds the folder's lock until it is disposed. */
+/**
+ * The folder of an earlier launcher, which may become this launcher's own. The object holds the folder's lock until it is
+ * disposed.
+ */
 export class EarlierFolder implements Disposable {
   readonly path: string;
   /** The launcher's own folder, which does not exist yet. */
@@ -126,7 +129,7 @@ export function emptyStartRefusal(paths: Paths, stored: DataKind): string | null
   return `this node would start empty, because no member has files in ${paths.path}, but ${folder} has the data of a launcher with one file. If that is this node, start all nodes with their earlier flags. For the move to a folder, copy the database first (${MOVE_RECIPE}). If it belongs to another application, create the empty folder ${separate} on each node.`;
 }
 
-/** Unlike findEarlierFolder(), it also has those whose node is elsewhere. */
+/** The folders of other launchers near this one's path. Unlike findEarlierFolder(), it includes those whose node is elsewhere. */
 export function otherFolders(paths: Paths): OtherFolder[] {
   const { path, hasDir } = paths;
   const nested = hasDir ? namedFolders(paths) : foldersAround(path);

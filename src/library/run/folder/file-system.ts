@@ -17,7 +17,8 @@ const TICKS_MS = 20;
 const SECOND_NS = 1_000_000_000n;
 
 /**
- * Blocks for about 40 ms. Null on a system other than Linux.
+ * Tests whether the file system shows a file's writers, and writes through a memory map. Blocks for about 40 ms. Null on a
+ * system other than Linux.
  * @param folder The launcher's own, which is on the same file system as the application's.
  */
 export function testFileSystem(folder: string): FileSystem | null {

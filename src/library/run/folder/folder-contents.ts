@@ -35,7 +35,10 @@ export function* contentsOf(root: string, isIgnored: IsIgnored): Steps<Contents>
   return { hasData, changedMs, stamp: hash.digest('hex') };
 }
 
-/** It is the same for the same files on another machine. @param onProgress Gets the bytes that it has read. */
+/**
+ * A hash of the folder's files and links. It is the same for the same files on another machine. @param onProgress Gets the
+ * bytes that it has read.
+ */
 export function* hashOf(
   root: string,
   isIgnored: IsIgnored,
@@ -72,7 +75,7 @@ export function* hashOf(
   return hash.digest('hex');
 }
 
-/** With the root, and each before its contents. */
+/** The entries of the root and of all folders in it, each before its contents. */
 export function foldersOf(root: string, isIgnored: IsIgnored): FolderEntry[] {
   const all = [['', statAt(root, '')!] as const, ...walk(root, isIgnored)];
   const folders = all.filter(([, stat]) => stat.isDirectory());

@@ -13,7 +13,7 @@ type Matcher = (path: string) => boolean;
 const LIST = /^(\[[^\]]*\]?$|\[\s*["']|'.*'$)/s;
 const RANGES = /^\[(\w-\w)+\]$/;
 
-/** Rejects what is ambiguous. The result is relative to the folder, unless it is beyond it. */
+/** Normalizes a pattern of --ignore. Rejects what is ambiguous. The result is relative to the folder, unless it is beyond it. */
 export function patternOf(
   given: string,
   dir: string,
@@ -56,7 +56,10 @@ function mayMeanInside(absolute: string): boolean {
   return !existsSync(`/${top}`) || picomatch.scan(second).isGlob;
 }
 
-/** A journal is ignored only with its database, whatever the patterns say, because it has the latest commits. */
+/**
+ * A matcher for the ignored paths within the folder. A journal is ignored only with its database, whatever the patterns say,
+ * because it has the latest commits.
+ */
 export function insideMatcher(patterns: readonly string[]): Matcher {
   const matches = matcherOf(patterns);
   const isIgnored: Matcher = path => {
@@ -69,7 +72,7 @@ export function insideMatcher(patterns: readonly string[]): Matcher {
   return isIgnored;
 }
 
-/** For absolute paths beyond the folder, which are never replicated. */
+/** A matcher for the ignored absolute paths beyond the folder, which are never replicated. */
 export function outsideMatcher(patterns: readonly string[]): Matcher {
   const matches = matcherOf(patterns);
   return path => matches(path) || matches(sqliteFileOf(path) ?? path);

@@ -32,7 +32,10 @@ export interface Layout {
   mayBeLost(path: string): boolean;
 }
 
-/** @param apart What the folder must not contain, by its description. */
+/**
+ * Checks the settings of --dir, and returns the folder's layout.
+ * @param apart What the folder must not contain, by its description.
+ */
 export function layoutOf(
   { dir, files, ignored, allowsStoredPath = false }: FolderSettings,
   apart: Readonly<Record<string, string | undefined>>,

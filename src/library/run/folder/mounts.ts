@@ -3,7 +3,7 @@ import type { Mount } from '../decisions/link-targets.ts';
 
 const MOUNTS = '/proc/self/mountinfo';
 
-/** Empty on a system other than Linux. */
+/** The mounts that this process sees. Empty on a system other than Linux. */
 export function systemMounts(): Mount[] {
   return fs.existsSync(MOUNTS) ? mountsIn(fs.readFileSync(MOUNTS, 'utf8')) : [];
 }

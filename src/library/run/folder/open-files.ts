@@ -18,7 +18,7 @@ import type { ReadSteps } from './block-comparer.ts';
 import type { FileSystem } from './file-system.ts';
 import type { Watcher } from './watcher.ts';
 
-/** A pipe that has taken the file's place must not block the launcher. */
+/** The flags for reading a file of the folder. A pipe that has taken the file's place must not block the launcher. */
 export const OPEN_FLAGS: number =
   fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
 

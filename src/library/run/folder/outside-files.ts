@@ -23,7 +23,7 @@ export interface FileSearch {
   readonly since: number;
 }
 
-/** Returns the first few. */
+/** Searches for files that were written outside the folder, and returns the first few. */
 export function* findOutsideFiles({ layout, own, mounts, since }: FileSearch): Steps<string[]> {
   const skipped = [layout.path, ...own];
   const mountPaths = new Set(mounts.map(({ path }) => path));

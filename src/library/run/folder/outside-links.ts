@@ -192,7 +192,10 @@ function existingFolderOf(path: Path): Path {
   return folder === '/' || statOutside(folder)?.isDirectory() ? folder : existingFolderOf(folder);
 }
 
-/** The application has at most the launcher's rights, so it can't write what the launcher may not reach. */
+/**
+ * Runs a file system call, and returns null if the path is out of reach. The application has at most the launcher's rights,
+ * so it can't write what the launcher may not reach.
+ */
 export function unlessForbidden<T>(call: () => T): T | null {
   try {
     return call();

@@ -54,7 +54,7 @@ export function isReadOnly(root: string, path: Path = ''): boolean {
   return stat?.isDirectory() === true && (Number(stat.mode) & 0o777) === MODE;
 }
 
-/** 0.13 has not recorded its placeholder, whose paths only their mode shows. */
+/** The paths of a placeholder that 0.13 has left. That release did not record them, so only their mode shows them. */
 export function unrecordedPlaceholder(root: string, path: Path = ''): Path[] {
   if (!isReadOnly(root, path)) return [];
   return [path, ...listAt(root, path).flatMap(child => unrecordedPlaceholder(root, child))];

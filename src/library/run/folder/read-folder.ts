@@ -18,7 +18,10 @@ export interface FolderSource {
   readonly log: Log;
 }
 
-/** The folder stays as it is. A file that the cluster has at the same path sends only the blocks that differ. */
+/**
+ * Yields the parts that make a folder the cluster's data. The folder stays as it is. A file that the cluster has at the same
+ * path sends only the blocks that differ.
+ */
 export async function* readFolder(given: FolderSource): AsyncGenerator<Part, void> {
   const { layout, source, stored, log } = given;
   const { isIgnored } = layout;

@@ -11,7 +11,7 @@ import type { Item } from '../copy/tree.ts';
 import type { StoredPages } from '../launcher/site.ts';
 import type { Layout } from './layout.ts';
 
-/** In milliseconds since 1970. */
+/** The beginning and end of an epoch, in milliseconds since 1970. */
 export interface EpochTimes {
   readonly from: number;
   readonly until: number;
@@ -26,8 +26,8 @@ export function* hasAllOf(root: string, stored: StoredPages): Steps<boolean> {
 }
 
 /**
- * `stored`: each file and link of the folder is the cluster's. `ofEpoch`: the others were last written during the epoch, as far as
- * their times show. A copy with `cp -a` from that same epoch looks alike.
+ * The origin of a folder's contents. `stored`: each file and link of the folder is the cluster's. `ofEpoch`: the others were
+ * last written during the epoch, as far as their times show. A copy with `cp -a` from that same epoch looks alike.
  */
 export type Origin = 'stored' | 'ofEpoch' | 'unknown';
 

@@ -35,7 +35,10 @@ export function* findText(
   return undefined;
 }
 
-/** It opens and closes every file, so the launcher must not have attached to a database yet (rule `read-only-wal`). */
+/**
+ * Searches the folder's files and links on the disk for one of the paths. It opens and closes every file, so the launcher
+ * must not have attached to a database yet (rule `read-only-wal`).
+ */
 export function* findOnDisk(
   { path: root, isIgnored }: Layout,
   paths: readonly string[],
@@ -52,7 +55,10 @@ export function* findOnDisk(
   return null;
 }
 
-/** It reads the cluster's rows, so it opens no file of the running application. */
+/**
+ * Searches the cluster's files and links for one of the paths. It reads the cluster's rows, so it opens no file of the
+ * running application.
+ */
 export function* findInCluster(
   tree: Tree,
   stored: StoredPages,

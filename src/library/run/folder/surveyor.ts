@@ -19,7 +19,10 @@ import type { NextBatch } from './next-batch.ts';
 import type { OpenFiles } from './open-files.ts';
 import type { Change, Watcher } from './watcher.ts';
 
-/** Rule `rebuilt-copy`: every node must be able to go through the tree, which takes stack. No path within the system's limit has more folders. */
+/**
+ * The greatest depth of folders that is replicated. Rule `rebuilt-copy`: every node must be able to go through the tree,
+ * which takes stack. No path within the system's limit has more folders.
+ */
 export const DEPTH_MAX = 2048;
 
 /** The files that only SQLite may open (rule `read-only-wal`). */

@@ -35,7 +35,7 @@ const BUFFERS_MAX = 16;
 const BUSY = { bytes: 4096, againMs: 2 };
 const FILES_MAX = 4096;
 
-/** `renamed` if a name may have been created, removed or moved. */
+/** The kind of an event: `renamed` if a name may have been created, removed or moved. */
 export type Change = 'renamed' | 'changed';
 
 export interface WatcherParts {

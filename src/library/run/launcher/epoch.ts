@@ -69,7 +69,7 @@ export interface Outcome {
 }
 
 const POLL_MS = 50;
-/** The last batch may take until this share of the stop's time has passed. The node's last backup gets the rest. */
+/** The share of the stop's time by which the last batch must be done. The node's last backup gets the rest. */
 export const LAST_BATCH_SHARE = 5 / 6;
 /** A start that is not ready is logged after this time. The pause then grows, unless the ready path answers otherwise. */
 const PROGRESS = { firstMs: 10_000, growth: 6 };
@@ -84,7 +84,10 @@ const HANG_MS = 5000;
 /** After the switch to WAL, the application has this many leases to answer again. */
 const RECHECK_LEASES = 2;
 
-/** Longer than the election of a Raft leader, because a lost election restarts the application. */
+/**
+ * The lease time of the launchers' election. It is longer than the election of a Raft leader, because a lost election
+ * restarts the application.
+ */
 export function leaseMsOf({ electionMs }: LauncherSettings): number {
   return 5 * electionMs;
 }

@@ -22,7 +22,10 @@ const FLAG_STEPS = {
 
 type NameOf = (id: NodeId) => string;
 
-/** @param epoch The token of the election's holder. */
+/**
+ * The application's status, from the roster.
+ * @param epoch The token of the election's holder.
+ */
 export function statusOf(
   facts: SuccessionFacts,
   epoch: number,

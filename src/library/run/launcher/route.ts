@@ -25,7 +25,10 @@ export interface LocalRoute extends Omit<Serving, 'node'> {
   readonly ports?: ApplicationPorts | undefined;
 }
 
-/** With a gate, its address is that of this node's application. Otherwise it is that of the active launcher. */
+/**
+ * The destination of the proxy's requests. With a gate, its address is that of this node's application. Otherwise it is that
+ * of the active launcher.
+ */
 export type Route = LocalRoute | (Serving & LauncherPort & { readonly gate?: undefined });
 
 export interface Router {

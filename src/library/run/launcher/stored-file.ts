@@ -4,7 +4,7 @@ import { FORMATS, HOLES_FORMAT, LAST_NUMBER, type Pointer } from '../../run-form
 import type { RunState } from '../state/run-state.ts';
 import type { StoredPages } from './site.ts';
 
-/** Its reads throw once the signal is aborted. */
+/** The cluster's data as of the pointer's batch. Its reads throw once the signal is aborted. */
 export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSignal): StoredPages {
   const { batch, pageSize, pageCount } = pointer;
   const { access } = state.roster;

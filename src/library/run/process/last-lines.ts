@@ -11,7 +11,10 @@ const FRAME = /^\s+at /;
 const FRAMES_MAX = 3;
 const NEWLINE = 10;
 
-/** It only copies bytes while the program runs, and finds the lines when they are asked for. */
+/**
+ * Keeps the last lines of a program's output. It only copies bytes while the program runs, and finds the lines when they are
+ * asked for.
+ */
 export class LastLines {
   #whole: Buffer = Buffer.alloc(0);
   /** The unfinished line of each stream. */

@@ -46,7 +46,7 @@ const REACHED_AT: Readonly<Record<string, string>> = {
   '::1': LOOPBACK[1],
 };
 
-/** Call it before the start. Resolves to the present listeners, and rejects if a port of --tcp stays taken. */
+/** Resolves to the sockets that listen before the application starts. Rejects if a port of --tcp stays taken. */
 export async function earlierListeners({ tcp }: PortRules): Promise<Listener[]> {
   const until = performance.now() + FREE.withinMs;
   for (const { own } of tcp)

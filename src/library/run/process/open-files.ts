@@ -17,7 +17,7 @@ export interface Written {
   readonly path: string;
 }
 
-/** One for each descriptor that is open for writing. */
+/** The files that these processes have open for writing, once for each descriptor. */
 export function writtenBy(
   pids: readonly number[],
   matters: (path: string) => boolean = () => true,
@@ -40,8 +40,9 @@ export function writerIn(root: string, isIgnored: (path: string) => boolean): Wr
 export type AppendCheck = () => boolean;
 
 /**
- * Null unless these processes have the file open for writing, can only append to it, and have not mapped it. Also null if one of
- * them can't be inspected. The file is identified by its inode, because a process may know it under another path.
+ * Returns a check that these processes can still only append to a file. Null unless these processes have the file open for
+ * writing, can only append to it, and have not mapped it. Also null if one of them can't be inspected. The file is
+ * identified by its inode, because a process may know it under another path.
  */
 export function appendCheckOf(pids: readonly number[], inode: bigint): AppendCheck | null {
   try {

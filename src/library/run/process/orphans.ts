@@ -5,7 +5,7 @@ import type { ChildProcess } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
 import { collectChild, firstEndedChild, hasLinuxCalls } from '../system/linux.ts';
 
-/** Does nothing in other processes. Call it before this process starts a child. */
+/** Makes this process collect orphaned zombies if it is process 1. Call it before this process starts a child. */
 export function collectOrphans(): void {
   if (process.pid !== 1 || !hasLinuxCalls()) return;
   const own = new Set<ChildProcess>();

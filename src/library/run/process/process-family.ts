@@ -59,7 +59,7 @@ export class ProcessFamily {
   }
 }
 
-/** Each group comes after that of its parent. */
+/** The process groups of a family. Each group comes after that of its parent. */
 export function groupsOf(family: readonly Relative[]): number[] {
   const parents = new Map(family.map(({ pid, parent }) => [pid, parent]));
   const depthOf = (pid: number): number => {

@@ -8,7 +8,7 @@ export const HAS_PROCESS_LIST = process.platform === 'linux' && fs.existsSync('/
 /** PF_FORKNOEXEC among a process's flags. */
 const FORKED_WITHOUT_EXEC = 0x40;
 
-/** False for a zombie. */
+/** Whether the process exists and is no zombie. */
 export function isRunning(pid: number): boolean {
   return folderOf(pid) !== null;
 }
@@ -36,7 +36,7 @@ export function descriptorsOf(pid: number, path: string): string[] {
   return openFilesOf(pid).flatMap(([descriptor, target]) => (target === path ? descriptor : []));
 }
 
-/** Paths, and names such as `socket:[123]`. */
+/** The targets of these processes' descriptors: paths, and names such as `socket:[123]`. */
 export function openedBy(pids: readonly number[]): string[] {
   return [...new Set(pids.flatMap(openFilesOf).map(([, target]) => target))];
 }

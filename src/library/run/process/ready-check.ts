@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { http } from '../../../core/base/system-http.ts';
 import type { Unready } from '../launcher/site.ts';
 
-/** An application that listens on `localhost` may have only the second. */
+/** The loopback addresses. An application that listens on `localhost` may have only the second. */
 export const LOOPBACK = ['127.0.0.1', '::1'] as const;
 const ANSWER_MS = 10_000;
 
@@ -22,7 +22,7 @@ export type ReadyCheck = ReadyRequest | number;
 /** A status, or the reason why there is none. */
 type Answer = number | 'refused' | 'silent' | 'broken';
 
-/** Null if the application is ready, and `refused` if nothing listens at this host. */
+/** Runs the ready check once. Null if the application is ready, and `refused` if nothing listens at this host. */
 export async function readinessAt(
   host: string,
   port: number,
@@ -111,7 +111,10 @@ export function takesConnections(host: string, port: number): Promise<boolean> {
   return promise.finally(() => socket.destroy());
 }
 
-/** Rule `private-port`: an earlier instance that still listens would take the writes. */
+/**
+ * Finds a loopback port on which nothing listens. An earlier instance that still listens would take the writes (rule
+ * `private-port`).
+ */
 export async function freePort(): Promise<number> {
   const server = createServer().listen(0, LOOPBACK[0]);
   await once(server, 'listening');

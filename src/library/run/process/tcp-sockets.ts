@@ -24,14 +24,17 @@ export interface Listener extends Pick<TcpSocket, 'name' | 'port'> {
 const TABLES = ['net/tcp', 'net/tcp6'];
 const LISTENING_LINE = /^ *\d+: \S+ \S+ 0A .*$/gm;
 
-/** Empty if the system does not show them. */
+/** The TCP sockets of this network namespace. Empty if the system does not show them. */
 export function tcpSockets(): TcpSocket[] {
   return TABLES.flatMap(table => textOf(process.pid, table).split('\n').slice(1, -1)).map(line =>
     socketOf(columnsOf(line)),
   );
 }
 
-/** Rejects if the system does not show them. It does not block, because a busy machine has long tables. */
+/**
+ * The listening TCP sockets of this network namespace. Rejects if the system does not show them. It does not block, because
+ * a busy machine has long tables.
+ */
 export async function listeners(): Promise<Listener[]> {
   const read = (table: string): Promise<string> =>
     fs.promises.readFile(`/proc/self/${table}`, 'latin1').catch(error => {

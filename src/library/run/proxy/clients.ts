@@ -7,7 +7,7 @@ import { InvalidMessage, MessageReader } from './message-reader.ts';
 import type { Proxies } from './proxies.ts';
 import { type Sender, senderAt } from './sender.ts';
 
-/** Longer than load balancers keep an idle connection, so that they close it first. */
+/** The time for which a client's connection may be idle. It is longer than load balancers keep one, so that they close it first. */
 export const CLIENT_IDLE_MS = 620_000;
 /** The application has its own limit for a slow body. */
 const HEAD_MS = 60_000;

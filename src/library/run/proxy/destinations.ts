@@ -10,7 +10,7 @@ import { KeepAlive } from './keep-alive.ts';
 import { type Sender, SourceAddresses } from './sender.ts';
 import { type Destination, ReadingSocket } from './upstreams.ts';
 
-/** For a connection to another launcher, with its handshake. */
+/** The timeout for connecting to another launcher, including the handshake. */
 export const LAUNCHER_CONNECT_MS = 3000;
 
 export class Destinations {

@@ -2,9 +2,9 @@
 
 import { type Field, type Framing, type Head, InvalidMessage } from './message-reader.ts';
 
-/** On a request from another launcher, with the key of the epoch. */
+/** The header that marks a request from another launcher. It has the key of the epoch. */
 export const FORWARDED = 'kontiki-forwarded';
-/** On the answer of a launcher that has not passed such a request to the application. */
+/** The header by which a launcher answers that it has not passed a forwarded request to the application. */
 export const NOT_SERVED = 'kontiki-not-served';
 
 const REQUEST_LINE = /^([!#-'*+.^-`|~\w-]+) ([!-~\x80-\xff]+) HTTP\/1\.([01])\r\n$/;

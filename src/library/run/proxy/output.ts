@@ -2,13 +2,16 @@
 
 import type { Socket } from 'node:net';
 
-/** A string is Latin-1. */
+/** The pieces of one write to a socket. A string is Latin-1. */
 export type Parts = (Buffer | string)[];
 
 /** Up to this size, a copy costs less than a write of several buffers. */
 const COPIED_BYTES_MAX = 16 * 1024;
 
-/** @param flushed Is called once the system has taken the bytes, or the socket has failed. */
+/**
+ * Writes the parts to the socket together.
+ * @param flushed Is called once the system has taken the bytes, or the socket has failed.
+ */
 export function writeParts(socket: Socket, parts: Parts, flushed?: () => void): void {
   if (parts.length === 1) return void socket.write(parts[0]!, 'latin1', flushed);
   let size = 0;

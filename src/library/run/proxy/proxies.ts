@@ -25,7 +25,7 @@ export class AddressRanges {
 
 export type Proxies = AddressRanges | 'none';
 
-/** The forwarded headers of a `client` are replaced. A `stranger` gets only the probes. */
+/** The trust in the sender of a request. The forwarded headers of a `client` are replaced. A `stranger` gets only the probes. */
 export type SenderKind = 'proxy' | 'client' | 'stranger';
 
 export function kindOfSender(address: string, proxies: Proxies): SenderKind {

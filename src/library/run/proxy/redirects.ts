@@ -13,7 +13,10 @@ const REDIRECT = new RegExp(
 const AUTHORITY = new RegExp(String.raw`^${HOST}(:\d+)?$`, 'i');
 const OF_THE_MACHINE = new Set(['[::1]', '[::]', '0.0.0.0']);
 
-/** The port becomes that of the request's `Host`. So does a host that only the application's machine could reach. */
+/**
+ * Rewrites a redirect that names the application's private port. The port becomes that of the request's `Host`. So does a
+ * host that only the application's machine could reach.
+ */
 export function withoutOwnPort(answer: Answer, request: Request, ownPort: number): Answer {
   if (!answer.fields.some(isRedirect)) return answer;
   const [, askedHost, askedPort = ''] =

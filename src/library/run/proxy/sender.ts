@@ -34,12 +34,15 @@ export function senderAt(
   return { address: plain, id, kind: kindOfSender(plain, proxies), isPrivate: PRIVATE.has(plain) };
 }
 
-/** It is a parameter of `Keep-Alive` because each launcher removes that field, so no client can forge it. */
+/**
+ * The header line that names a request's sender to another launcher. It is a parameter of `Keep-Alive` because each launcher
+ * removes that field, so no client can forge it.
+ */
 export function senderLine({ address, id }: Sender): string {
   return `Keep-Alive: sender="${address} ${id}"\r\n`;
 }
 
-/** For a request that another launcher has forwarded. */
+/** The original sender of a request that another launcher has forwarded. */
 export function forwardedSender({ fields }: Request, proxies: Proxies): Sender {
   const [, address, id] =
     /^sender="(\S+) (\S+)"$/.exec(fieldValue(fields, 'keep-alive') ?? '') ?? [];
@@ -84,7 +87,7 @@ export class SourceAddresses {
   }
 }
 
-/** Without the prefix of IPv4 within IPv6, and without a zone. */
+/** The address without the prefix of IPv4 within IPv6, and without a zone. */
 export function plainAddress(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)|%.*$/, '');
 }

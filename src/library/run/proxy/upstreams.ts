@@ -33,8 +33,8 @@ export interface UpstreamListener {
 type Callback = (error?: Error | null) => void;
 
 /**
- * A server may answer and close before it has read the body, as with 403 or 413. A failed write would destroy the socket
- * with that answer unread, so only the reading side ends the connection.
+ * A socket that ignores failed writes. A server may answer and close before it has read the body, as with 403 or 413. A
+ * failed write would destroy the socket with that answer unread, so only the reading side ends the connection.
  */
 export class ReadingSocket extends Socket {
   override _write(chunk: unknown, encoding: BufferEncoding, done: Callback): void {

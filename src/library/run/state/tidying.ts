@@ -34,8 +34,8 @@ export function deleteRowsOf({ pageSize }: Pointer): number {
 }
 
 /**
- * Goes through the rows from the first untidy batch on. Returns the key from which to go on, or null once the pointer is
- * tidy. No batch may be staged meanwhile.
+ * Deletes some of the rows that no longer count. Goes through the rows from the first untidy batch on. Returns the key from
+ * which to go on, or null once the pointer is tidy. No batch may be staged meanwhile.
  */
 export function tidyStep(sql: Statements, pointer: Pointer, after: RowKey | null): RowKey | null {
   if (pointer.untidy === 0) return null;

@@ -2,7 +2,7 @@
 
 import type { BigIntStats } from 'node:fs';
 
-/** An inode's number is unique only within its device. */
+/** A file's identity, from its device and inode. An inode's number is unique only within its device. */
 export function inodeOf({ dev, ino }: BigIntStats): bigint {
   return (dev << 64n) | ino;
 }

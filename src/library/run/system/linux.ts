@@ -66,12 +66,12 @@ function load() {
 let loaded: ReturnType<typeof load> | undefined;
 const system = (): ReturnType<typeof load> => (loaded ??= load());
 
-/** Throws INVALID_OPTION if the calls can't be made. */
+/** Throws INVALID_OPTION if this process can't make the Linux system calls of this file. */
 export function checkLinuxCalls(): void {
   system();
 }
 
-/** For callers that can do without the calls. */
+/** Whether this process can make the Linux system calls of this file. */
 export function hasLinuxCalls(): boolean {
   try {
     return IS_LINUX && system() !== undefined;
@@ -90,14 +90,14 @@ function lastError(syscall: string, path = ''): NodeJS.ErrnoException {
   return Object.assign(new Error(`${code}: ${syscall} has failed`), { code, syscall, path });
 }
 
-/** Returns a descriptor that never blocks. */
+/** Opens an inotify instance, and returns its non-blocking descriptor. */
 export function openInotify(): number {
   const descriptor = system().libc.inotify_init1(fs.constants.O_NONBLOCK | O_CLOEXEC);
   if (descriptor < 0) throw lastError('inotify_init1');
   return descriptor;
 }
 
-/** Returns the watch's number, which is the same for all names of an inode. */
+/** Adds an inotify watch for a path. Returns the watch's number, which is the same for all names of an inode. */
 export function addWatch(inotify: number, path: string | Buffer, mask: number): number {
   const name = Buffer.concat([Buffer.from(path), NUL]);
   const watch = system().libc.inotify_add_watch(inotify, name, mask);
@@ -105,12 +105,15 @@ export function addWatch(inotify: number, path: string | Buffer, mask: number): 
   return watch;
 }
 
-/** The watch may have ended already. */
+/** Removes an inotify watch, which may have ended already. */
 export function removeWatch(inotify: number, watch: number): void {
   system().libc.inotify_rm_watch(inotify, watch);
 }
 
-/** Returns the number of bytes. Node's own read would create an error each time the queue is empty. */
+/**
+ * Reads the pending inotify events into the buffer. Returns the number of bytes. Node's own read would create an error each
+ * time the queue is empty.
+ */
 export function readEvents(inotify: number, into: Buffer): number {
   const { ffi, libc, errno } = system();
   const bytes = Number(libc.read(inotify, into, BigInt(into.length)));
@@ -157,7 +160,10 @@ export function nextData(file: number, at: number): number {
   return lastCode() === 'ENXIO' ? Number.POSITIVE_INFINITY : at;
 }
 
-/** A preallocated range is a hole only while the system caches none of it. With read-ahead, one read would lead through all of it. */
+/**
+ * Turns off the system's read-ahead for an open file. A preallocated range is a hole only while the system caches none of
+ * it. With read-ahead, one read would lead through all of it.
+ */
 export function stopReadAhead(file: number): void {
   system().libc.posix_fadvise(file, 0n, 0n, POSIX_FADV_RANDOM);
 }

@@ -68,7 +68,7 @@ export async function checkDatabase(
   return true;
 }
 
-/** Its WAL stays bounded until the reader is closed. */
+/** Opens a reader of the database's WAL. The WAL stays bounded until the reader is closed. */
 export async function followDatabase(
   settings: Omit<ReaderSettings, 'locks'>,
   { group, signal, lostLocks }: Running,

@@ -17,9 +17,9 @@ export interface WalPosition extends FileSize {
   readonly isSettled: boolean;
 }
 
-/** Of the WAL, of each of its frames, and of its index. */
+/** The header sizes of the WAL, of each of its frames, and of its index. */
 export const HEADER_BYTES = { wal: 32, frame: 24, index: 48 };
-/** SQLite locks this byte while it has the index mapped. It follows the eight locks of sqlite.org/walformat.html. */
+/** The byte that SQLite locks while it has the index mapped. It follows the eight locks of sqlite.org/walformat.html. */
 export const OPEN_LOCK_BYTE = 128;
 const AT = { isInit: 12, pageSize: 14, frames: 16, pageCount: 20, salt: 32, checksum: 40 };
 const COPIED_AT = 96;
@@ -31,7 +31,10 @@ const bytes = Buffer.alloc(136);
 const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 const wordAt = (at: number): number => view.getUint32(at, IS_LITTLE);
 
-/** A writer updates the second copy first, so the first is the older one, and at least one of them is whole. */
+/**
+ * Reads the WAL's position from the header of its index, which has two copies. A writer updates the second copy first, so
+ * the first is the older one, and at least one of them is whole.
+ */
 export function readPosition(index: number): WalPosition {
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     if (readSync(index, bytes, 0, bytes.length, 0) < bytes.length) break;

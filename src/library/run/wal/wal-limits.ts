@@ -23,7 +23,7 @@ export interface Suspendable {
 }
 
 /**
- * Runs until the reader fails or is closed, which its next batch reports.
+ * Keeps the size of the WAL bounded. Runs until the reader fails or is closed, which its next batch reports.
  * @param onLostLocks Is called again and again while the process is without them.
  */
 export async function limitWal(

@@ -35,7 +35,7 @@ export interface ReaderSettings {
   readonly keepsMode?: boolean;
 }
 
-/** One of the files is no longer at its path. */
+/** The error that one of the database's files is no longer at its path. */
 export class Replaced extends Error {}
 
 export class NotInWalMode extends Error {}

@@ -67,6 +67,7 @@ const IDLE: Phase = { kind: 'idle' };
 const COMMAND_BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
 const DISK_POLL_MS = 5;
 
+/** Applies committed entries and snapshots to the state machine in log order, and answers the proposers. */
 export class Applier {
   /** While true, no further batch begins. */
   isHeld = false;

@@ -12,6 +12,7 @@ import { STATE_MARK, stateMarkData } from './state-mark.ts';
 /** Holds the data of the newest configuration entry that has any: the addresses of the nodes. */
 export const CONFIG_DATA = 'config';
 
+/** One batch of committed entries, sorted into commands for the state machine and entries that the driver answers itself. */
 export class ApplyBatch {
   readonly #sessions: SessionTable;
   readonly #replies: ReplyCodec | null;

@@ -7,6 +7,7 @@ interface BacklogLimit {
   readonly backlogEntriesMax: number;
 }
 
+/** Measures how far the state machine lags behind the commit index. */
 export class ApplyLag {
   /** The state machine is so far behind that results would come after their callers have timed out. */
   isLate = false;

@@ -12,6 +12,7 @@ export interface Restore {
 /** Batches are also bounded in bytes: the work of a transaction grows with its length. */
 const APPLY_BYTES_MAX = 32 * 1024;
 
+/** The committed entries and snapshots that wait for the state machine, in log order. */
 export class ApplyQueue {
   /** The first `#offset` entries of the first array are taken. */
   #waiting: (readonly Entry[] | Restore)[] = [];

@@ -9,6 +9,7 @@ const BLOCKING_MS_MAX = 10;
 /** The first batch is small, because the cost of the commands is not known yet. */
 const FIRST_BATCH = 16;
 
+/** Chooses the number of commands in the next batch from the duration of the last one. */
 export class BatchSize {
   readonly #limits: DriverLimits;
   readonly #log: DriverEvents['log'];

@@ -4,6 +4,7 @@ import type { Configuration, LogIndex, PersistentState, SnapshotMeta } from '../
 
 type IndexedConfig = Pick<SnapshotMeta, 'config' | 'configIndex'>;
 
+/** Remembers which configuration was in effect at each index at which a snapshot may still be taken. */
 export class ConfigHistory {
   /** Each configuration is in force from its index on; the oldest first, never empty. */
   #configs: IndexedConfig[];

@@ -48,11 +48,13 @@ interface Session {
 }
 
 /**
+ * The reason why a session's command is refused.
  * - `expired`: closed, evicted or never opened. Nothing of this entry is applied.
  * - `tooOld`: below the window, so it can't be told whether it was applied before; it isn't now.
  */
 export type Refusal = 'expired' | 'tooOld';
 
+/** The replicated table of client sessions, which makes a repeated command apply only once (§6.3). */
 export class SessionTable {
   readonly #max: number;
   /** In the order of last use, least recent first: re-inserted at each use. */

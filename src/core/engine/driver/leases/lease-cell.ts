@@ -31,9 +31,13 @@ export interface LeaseEnd {
 
 export const NO_LEASE: LeaseEnd = { until: 0, untilWall: 0 };
 
-/** `served`: a read has used the lease. `missed`: reads would have used one, but none could. */
+/**
+ * The use that reads have made of a lease. `served`: a read has used the lease. `missed`: reads would have used one, but
+ * none could.
+ */
 export type LeaseUse = 'served' | 'missed' | 'none';
 
+/** Holds a node's read lease in memory that another thread can read without a message. */
 export class LeaseCell {
   readonly #fields: BigInt64Array;
   readonly #clocks: LeaseClocks;

@@ -9,10 +9,14 @@ const WANTED_MS = 1000;
 const RENEWED_MS = 180;
 /** With a longer round trip, most of a lease is over when it arrives. */
 const ROUND_TRIP_MS_MAX = LEASE_MS / 2;
-/** This many leases in a row that serve no read, as when the log always has an unapplied end, are followed by a pause. */
+/**
+ * The number of leases in a row that may serve no read before the node pauses its requests. Leases go unused when the log
+ * always has an unapplied end, for example.
+ */
 export const MISSES_MAX = 32;
 const PAUSE_MS = 1000;
 
+/** Decides from recent reads whether this node should ask for a lease, or renew one. */
 export class LeaseDemand {
   #wantedAt = Number.NEGATIVE_INFINITY;
   #pausedUntil = Number.NEGATIVE_INFINITY;

@@ -21,6 +21,7 @@ export interface Limit {
   readonly until: number;
 }
 
+/** The leases that a leader has granted in one term, and the limit that they set to its commits. */
 export class LeaseGrants {
   readonly term: Term;
   readonly #view: LeaseView;

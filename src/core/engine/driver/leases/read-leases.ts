@@ -10,8 +10,12 @@
 // - `publish-first`: A holder publishes its last index before it acknowledges an entry. A leader publishes its commit index before it
 //   announces a commit. A read is local if the node has applied the published index.
 //
-// Why it is safe: by rules `current-holder`, `held-commit` and `publish-first`, the published index covers each commit of the lease's term and of earlier terms. A
-// confirmed read index shows that a quorum was still in that term after the lease began (§6.4). Any later leader needs a vote
+// The assumption: a holder's clock runs at least 90 % as fast as any leader's, so its lease ends before that leader's wait.
+// The clocks need not show the same time.
+//
+// Why it is safe: by rules `current-holder`, `held-commit` and `publish-first`, the published index covers each commit of
+// the lease's term and of earlier terms.
+// A confirmed read index shows that a quorum was still in that term after the lease began (§6.4). Any later leader needs a vote
 // from that quorum, so it is elected after the lease began, and its wait ends after the lease. That includes a leader that
 // has restarted and forgotten its grants, and the target of a transfer. Votes carry no promise, and nothing is stored.
 //
@@ -38,6 +42,7 @@ const LEASES_FORMAT = 14;
 const RENEW_MS = LEASE_MS / 2;
 
 /**
+ * The extent to which a node uses read leases.
  * - `cautious`: a lease comes with a read barrier, and serves only the reads that directly follow a result.
  * - `full`: it serves all reads, and is renewed while they come.
  * - `none`: the node neither holds nor grants leases.
@@ -76,6 +81,7 @@ interface Request {
   readonly end: LeaseEnd | null;
 }
 
+/** Requests, renews and publishes this node's read lease, and grants leases while the node leads. */
 export class ReadLeases {
   readonly #form: LeaseForm;
   readonly #cell: LeaseCell;

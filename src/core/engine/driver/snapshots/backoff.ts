@@ -9,6 +9,7 @@ import type { DriverEvents } from '../driver-types.ts';
 const PAUSE_MS_MIN = 1000;
 const PAUSE_MS_MAX = 60_000;
 
+/** Delays the next attempt after a failed snapshot. */
 export class SnapshotBackoff {
   readonly #clock: Clock;
   readonly #events: DriverEvents;

@@ -35,6 +35,7 @@ export interface MakerHost {
   fail(error: KontikiError): void;
 }
 
+/** Makes this node's snapshots, to compact the log or for a follower that needs one. */
 export class SnapshotMaker {
   readonly #machine: Machine;
   readonly #store: LogStore;

@@ -31,6 +31,7 @@ type Written = Pick<Extract<Input, { kind: 'snapshotWritten' }>, 'next' | 'done'
 /** A sender that is silent for this long has given up; its partial file is deleted. */
 const IDLE_MS = 60_000;
 
+/** Writes the chunks of a peer's snapshot into a file, and reports each to the core. */
 export class SnapshotReceiver {
   readonly #store: LogStore;
   readonly #clock: Clock;

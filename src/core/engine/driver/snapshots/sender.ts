@@ -23,6 +23,7 @@ interface OpenReader {
 /** A file is closed when no follower has requested a chunk of it for this long. */
 const READER_IDLE_MS = 30_000;
 
+/** Reads the snapshot chunks that the core requests for its followers. */
 export class SnapshotSender {
   readonly #store: LogStore;
   readonly #clock: Clock;

@@ -7,6 +7,7 @@ import { type MakerHost, SnapshotMaker } from './maker.ts';
 import { SnapshotReceiver } from './receiver.ts';
 import { SnapshotSender } from './sender.ts';
 
+/** Holds the parts of a node that make, send and receive snapshots. */
 export class Snapshots {
   readonly maker: SnapshotMaker;
   readonly sender: SnapshotSender;

@@ -5,6 +5,7 @@ import type { Core } from '../core.ts';
 import { membersOf } from '../quorum.ts';
 import type { LogIndex, NodeId } from '../types.ts';
 
+/** A view of the core's state for the driver's read leases. */
 export class LeaseView {
   readonly #core: Core;
 

@@ -11,7 +11,7 @@
 
 import { type Entry, type LogIndex, type Mark, NO_DATA, type PersistentState } from '../types.ts';
 
-/** The newest marks that a replica remembers; older ones are dropped. */
+/** The number of marks that a replica remembers. It drops the oldest ones. */
 export const MARKS_MAX = 256;
 export const NO_MARKS: readonly Mark[] = [];
 const MARK_BYTES = 8;
@@ -24,7 +24,7 @@ export function markData(value: number): Uint8Array {
   return data;
 }
 
-/** Null for an entry without a mark. */
+/** The leadership mark in an entry, or null if it has none. */
 export function markOf({ kind, data, index, term }: Entry): Mark | null {
   if (kind !== 'noop' || data.length !== MARK_BYTES) return null;
   const value = Number(new DataView(data.buffer, data.byteOffset).getBigUint64(0, true));

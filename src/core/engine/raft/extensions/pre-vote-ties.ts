@@ -28,8 +28,9 @@ export function maybeWithdraw(core: Core, m: VoteRequest): void {
 }
 
 /**
- * An early pre-candidate that goes first gives its rival no grant. It asks the rival again, which may have ignored the
- * first request while it still heard the leader, and will now withdraw. This lasts only until the election timeout.
+ * Refuses a rival's pre-vote if this node is in an early pre-vote, and returns whether it has. An early pre-candidate that
+ * goes first gives its rival no grant. It asks the rival again, which may have ignored the first request while it still
+ * heard the leader, and will now withdraw. This lasts only until the election timeout.
  */
 export function refusesRival(core: Core, m: VoteRequest): boolean {
   if (core.role.kind !== 'preCandidate' || core.role.early === undefined) return false;

@@ -68,8 +68,8 @@ function admitRead(
 }
 
 /**
- * Called when the term's first entry commits. These reads do not use the lease: the caller steps overdue ticks only when
- * a read arrives, so the process may have been paused since.
+ * Starts the reads that have waited for the term's first commit, once that has happened. These reads do not use the lease:
+ * the caller steps overdue ticks only when a read arrives, so the process may have been paused since.
  */
 export function admitEarlyReads(core: Core, role: LeaderRole): void {
   if (role.earlyReads.length === 0 || core.log.commitIndex < role.termStart) return;

@@ -54,6 +54,7 @@ export interface SegmentOptions {
   readonly alignBytes: number;
 }
 
+/** Creates, tracks and removes the segment files of a running log. */
 export class LogSegments {
   readonly #disk: Disk;
   readonly #identity: Identity;

@@ -10,6 +10,7 @@ interface TermRun {
   readonly term: Term;
 }
 
+/** An outline of the stored log: its first and last index, and its terms. */
 export class LogShape {
   #base: SnapshotMeta;
   #last: LogId;

@@ -6,6 +6,7 @@ import type { DiskFile } from '../disk.ts';
 
 const PIECE_BYTES = 256 * 1024;
 
+/** Fills the next segment with zeros, in pieces that keep pace with the log's writes. */
 export class Preallocation {
   readonly capacityBytes: number;
   /** The size up to which the file may be filled now. */

@@ -12,7 +12,7 @@
 // No acknowledged batch is ever dropped silently, with one exception that no single disk can exclude: the last batch
 // before the crash, if a whole sector of it reads as zeros, or if the disk confirmed the write and lost it. A clean
 // close and every restart write another batch after it, so the exception is limited to the last write before a crash. A
-// disk that loses more is detected by the leader's record of acknowledgements (raft/extensions/evidence.ts).
+// disk that loses more is detected by a leader that has counted the lost acknowledgements (raft/extensions/evidence.ts).
 //
 // The last accepted batch is written again before the log is used: after a process crash it may be only in the page
 // cache, and the node must not act on data that the next power loss could remove. A sync alone is not enough, because
@@ -75,7 +75,7 @@ interface OpenSegment {
   readonly head: { readonly header: SegmentHeader; readonly crc: number } | null;
 }
 
-/** A null identity accepts the segments of any node. */
+/** Reads the log's segments after a restart, and throws if they are damaged. A null identity accepts the segments of any node. */
 export async function recoverLog(
   disk: Disk,
   identity: Identity | null,

@@ -8,6 +8,7 @@ import { type LogRecord, type Preamble, readRecord } from './record.ts';
 
 export const FIRST_HARD_STATE: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
 
+/** Rebuilds a node's persistent state from the records of its log. */
 export class Replay {
   readonly #trailingEntries: number;
   #hardState = FIRST_HARD_STATE;

@@ -60,6 +60,7 @@ function newPending(writer: ByteWriter): Pending {
   return { writer, callbacks: [], after: null, maxIndex: 0, dropsAll: false };
 }
 
+/** The write-ahead log: it collects appends into batches, and makes each batch durable with one write and one sync. */
 export class Wal {
   readonly #segments: LogSegments;
   readonly #options: WalOptions;

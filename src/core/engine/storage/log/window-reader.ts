@@ -8,6 +8,7 @@ import { SECTOR_BYTES } from './batch.ts';
 
 const WINDOW_BYTES = 1024 * 1024;
 
+/** Reads a file sequentially through a sliding window. */
 export class WindowReader {
   readonly size: number;
   readonly #file: DiskFile;

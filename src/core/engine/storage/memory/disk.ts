@@ -41,6 +41,7 @@ export interface DiskOp {
 }
 
 /**
+ * A fault to inject into one operation of the disk.
  * - `fail`: the operation reports `error`; a write has put its first `writtenBytes` in place.
  * - `halt`: the process dies here. The operation and all later ones never complete; `applied` says
  *   whether this one still reached the disk. Follow with crash().
@@ -72,6 +73,7 @@ function microtask(complete: () => void): void {
   void Promise.resolve().then(complete);
 }
 
+/** An in-memory disk that can simulate crashes, power losses and failed operations. */
 export class MemoryDisk implements Disk {
   /** This hook and `fault` may be replaced at any time. */
   schedule: (complete: () => void, op: DiskOp) => void;

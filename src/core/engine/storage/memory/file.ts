@@ -6,6 +6,7 @@ import { StorageError } from '../log-store.ts';
 import type { DiskOpKind, MemoryDisk } from './disk.ts';
 import type { MemoryInode } from './inode.ts';
 
+/** An open file of a MemoryDisk. */
 export class MemoryFile implements DiskFile {
   readonly #disk: MemoryDisk;
   readonly generation: number;

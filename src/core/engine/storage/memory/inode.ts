@@ -100,6 +100,7 @@ class Image {
   }
 }
 
+/** The content of one file of a MemoryDisk: its durable bytes, and the changes that are not synced yet. */
 export class MemoryInode {
   #durable = new Image();
   /** The page cache after a failed sync: readers see this image instead of the durable one. */

@@ -66,6 +66,7 @@ class View {
   }
 }
 
+/** The directory tree of a MemoryDisk, in its visible and its durable state. */
 export class MemoryTree {
   #visible = new View();
   #durable = new View();

@@ -16,7 +16,10 @@ import { outlineOf } from './intact-entries.ts';
 import { readOnlyDisk } from './read-only-disk.ts';
 import { type ScannedRecord, scanLog } from './scan-log.ts';
 
-/** `end` is the last entry in the log and the snapshot files, committed or not. It is absent if damage hides it. */
+/**
+ * Reads what the intact files of a directory show of its committed history. `end` is the last entry in the log and the
+ * snapshot files, committed or not. It is absent if damage hides it.
+ */
 export async function readCommittedHistory(
   disk: Disk,
   identity: Identity | null,

@@ -37,7 +37,10 @@ export interface Inspection {
   close(): Promise<void>;
 }
 
-/** Rejects with a StorageError if the directory is locked, of a newer format, or belongs to a removed node. */
+/**
+ * Locks a data directory, and reads what is intact in it. Rejects with a StorageError if the directory is locked, of a newer
+ * format, or belongs to a removed node.
+ */
 export async function inspectDirectory(disk: Disk): Promise<Inspection> {
   const lock = await disk.lock('lock');
   try {

@@ -22,7 +22,10 @@ export interface ScannedLog {
 /** The alignment of a segment whose header is lost: the default of all releases. */
 const USUAL_ALIGN_BYTES = 4096;
 
-/** Segments of another owner are skipped. If `owner` is null, the first intact header decides. */
+/**
+ * Reads all intact records of a log that may be damaged, and notes the gaps between them. Segments of another owner are
+ * skipped. If `owner` is null, the first intact header decides.
+ */
 export async function scanLog(disk: Disk, owner: Identity | null): Promise<ScannedLog> {
   const scan = new Scan(owner);
   for (const number of await segmentNumbers(disk)) {

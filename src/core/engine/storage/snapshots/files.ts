@@ -20,6 +20,7 @@ const READ_BYTES = 1024 * 1024;
 /** Enough to hold the header of most snapshot files. */
 const HEAD_BYTES = 512;
 
+/** Lists, creates and removes the snapshot files of a node. */
 export class SnapshotFiles {
   readonly #disk: Disk;
   readonly #clusterId: number;

@@ -52,7 +52,7 @@ export function blockContentBytes(writer: ByteWriter, start: number): number {
   return writer.length - start - BLOCK_HEADER_BYTES;
 }
 
-/** The block that began at `start` is complete; returns the CRC to continue. */
+/** Completes the block that began at `start` with its size and CRC. Returns that CRC, which the next block continues. */
 export function endSnapshotBlock(writer: ByteWriter, start: number, previous: number): number {
   const crc = crc32c(writer.buffer, start + BLOCK_HEADER_BYTES, writer.length, previous);
   writer.patchU32(start, blockContentBytes(writer, start));

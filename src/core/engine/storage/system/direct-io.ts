@@ -28,6 +28,7 @@ export function pageAligned(bytes: number): Uint8Array {
   );
 }
 
+/** Writes to a log file with direct I/O, which bypasses the page cache. */
 export class DirectFile {
   readonly fd: number;
   /** Whether the disk had more than PLENTY_BYTES free when the file was opened. */

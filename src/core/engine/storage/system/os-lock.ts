@@ -28,7 +28,7 @@ function lockingFlags(): number {
   return process.platform === 'darwin' || process.platform.endsWith('bsd') ? BSD_LOCK : 0;
 }
 
-/** Null when open() takes the lock on this system, and another process has it. */
+/** Opens or creates the lock file. Returns null if open() takes the lock on this system, and another process has it. */
 export async function openLockFile(name: string): Promise<FileHandle | null> {
   const { O_RDWR, O_CREAT } = fs.constants;
   try {
@@ -40,7 +40,7 @@ export async function openLockFile(name: string): Promise<FileHandle | null> {
   }
 }
 
-/** The program flock locks a descriptor that it inherits. The lock stays with the open file when flock ends. */
+/** Locks the file with the program flock, which inherits its descriptor. The lock stays with the open file when flock ends. */
 export async function lockByFlock(file: FileHandle): Promise<Attempt> {
   if (lockingFlags() !== 0) return UNTIL_FILE_CLOSES;
   try {
@@ -56,7 +56,10 @@ export async function lockByFlock(file: FileHandle): Promise<Attempt> {
   }
 }
 
-/** An abstract socket of Linux, named after the file. It holds within one network namespace only. */
+/**
+ * Locks the file by listening on an abstract socket of Linux that is named after it. The lock holds within one network
+ * namespace only.
+ */
 export async function lockBySocket(file: FileHandle): Promise<Attempt> {
   if (process.platform !== 'linux') return { kind: 'unavailable' };
   const { dev, ino } = await file.stat({ bigint: true });

@@ -7,6 +7,7 @@ import { FilePlace } from '../../../base/system-file-place.ts';
 /** It covers the header of a batch, with its checksum. */
 const HEAD_BYTES = 64;
 
+/** Checks that a log file was neither moved nor overwritten with an old copy. */
 export class WriteGuard {
   readonly #name: string;
   readonly #fd: number;

@@ -4,7 +4,7 @@ interface Runtime {
   readonly process?: { getBuiltinModule?(name: string): unknown };
 }
 
-/** Undefined in a runtime without Node's modules. */
+/** Loads one of Node's built-in modules. Undefined in a runtime without them. */
 export function builtinModule<T>(name: 'node:path' | 'node:crypto' | 'node:buffer'): T | undefined {
   return (globalThis as Runtime).process?.getBuiltinModule?.(name) as T | undefined;
 }

@@ -12,7 +12,10 @@ export interface CallOptions {
   readonly signal?: Signal;
 }
 
-/** @param outcome The outcome to report if the call is aborted while in progress. */
+/**
+ * Runs an operation that answers through a sink, and returns a promise that honours the caller's signal.
+ * @param outcome The outcome to report if the call is aborted while in progress.
+ */
 export function call<T>(
   { signal, timeoutMs }: CallOptions,
   outcome: Outcome,

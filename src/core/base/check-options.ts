@@ -6,7 +6,10 @@ export function invalid(text: string): KontikiError {
   return new KontikiError('INVALID_OPTION', 'not-applied', text);
 }
 
-/** An id from `process.argv` is a string, and would silently match no member. */
+/**
+ * Throws INVALID_OPTION unless the value is a node id. An id from `process.argv` is a string, and would silently match no
+ * member.
+ */
 export function checkId(name: string, id: number): void {
   if (!Number.isSafeInteger(id) || id < 1) {
     const shown = typeof id === 'number' ? id : JSON.stringify(id);
@@ -18,7 +21,7 @@ export function checkPositive(name: string, value: number): void {
   checkNumber(name, value, value > 0, 'positive');
 }
 
-/** A number from an environment variable is a string, which `+` would concatenate. */
+/** Throws unless the value is a boolean or undefined. */
 export function checkBoolean(name: string, value: boolean | undefined): void {
   if (value !== undefined && typeof value !== 'boolean')
     throw wrongValue(name, value, 'true or false');

@@ -72,7 +72,7 @@ export function waitAtMost(
   });
 }
 
-/** Uniform in [0, 1). */
+/** A source of random numbers that are uniform in [0, 1). */
 export type Random = () => number;
 
 /** A random 53-bit id, never 0. */

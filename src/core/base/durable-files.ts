@@ -17,7 +17,7 @@ export interface NewFile extends Content {
   readonly mode?: number;
 }
 
-/** The content of `from` must be synced before. */
+/** Renames a file, and syncs its new directory. The content of `from` must be synced before. */
 export function renameDurably(host: Host, from: string, to: string): void {
   host.files.renameSync(from, to);
   host.files.syncDirectorySync(dirname(to));

@@ -2,6 +2,7 @@
 // effect, because that decides if the caller may simply try again.
 
 /**
+ * What is known about the effect of a call that has failed.
  * - `not-applied`: the command did not take effect and never will; trying again is safe.
  * - `unknown`: it may have taken effect, or may still do; only a session can repeat it safely.
  */

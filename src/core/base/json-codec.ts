@@ -58,8 +58,8 @@ export const stateCodec: Codec<unknown> = {
 };
 
 /**
- * `users[name] = user` replaces the prototype if the name is `__proto__`. Returns a plain copy of such an object, with that
- * value as its own property, and any other object as it is.
+ * Returns a plain copy of an object whose prototype was assigned as data, with that value as its own property, and any other
+ * object as it is. `users[name] = user` replaces the prototype if the name is `__proto__`.
  */
 export function withAssignedPrototype(value: object): object {
   const prototype = Object.getPrototypeOf(value) as Fields | null;

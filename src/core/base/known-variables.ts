@@ -6,15 +6,15 @@ const names = (list: string): readonly string[] =>
     .split(/\s+/)
     .map(name => `KONTIKI_${name}`);
 
-/** joinCluster() reads these, and serveRequests() the last two. */
+/** The variables that joinCluster() reads. serveRequests() reads the last two. */
 export const JOIN_VARIABLES = names(`
   IN_MEMORY ISOLATED ONE_MACHINE PEERS REHEARSAL ROLE RUN_JOBS SECRET SECRET_FILE STORE ZONE ADMIN_PORT SQL_TOKEN`);
 
-/** joinCluster() reads these only with `dataDir`. */
+/** The variables that joinCluster() reads only with `dataDir`. */
 export const DISK_VARIABLES = names(`
   ADDRESS BACKUP_IGNORE_CLUSTERS RECOVER_FROM REFUSE_EMPTY_CLUSTER RESTORE_FROM`);
 
-/** `kontiki run` reads these beside those of joinCluster(). */
+/** The variables that `kontiki run` reads beside those of joinCluster(). */
 export const RUN_VARIABLES = names(`
   ALLOW_PORT ALLOW_STORED_PATH BACKUP DATA_DIR DIR ELECTION_TIMEOUT FILE FILE_ONLY IGNORE LOG_FORMAT LOG_LEVEL NAME
   PEER_CERT_FILE PEER_KEY_FILE PEER_TRUSTED_CA_FILE PORT_VARIABLE PROXIES RELEASE TCP`);

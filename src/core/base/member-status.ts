@@ -101,7 +101,10 @@ export interface ReceivedStatus {
   readonly ageMs: number;
 }
 
-/** Far more than the time for which a status travels, which its age does not include. */
+/**
+ * The difference between two members' clocks that counts as skew. It is far more than the time for which a status travels,
+ * which its age does not include.
+ */
 export const CLOCK_SKEW_MS = 60_000;
 
 /** The time by which the clock of `one` is ahead. NaN if either status has no time. */

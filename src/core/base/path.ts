@@ -9,7 +9,7 @@ interface Paths {
   basename(path: string): string;
 }
 
-/** For the simulator in a browser, whose paths are absolute and normalized. */
+/** Path functions for the simulator in a browser, whose paths are absolute and normalized. */
 export const PLAIN_PATHS: Paths = {
   sep: '/',
   join: (...parts) =>

@@ -11,7 +11,10 @@ export function hasDurableWrites(): boolean {
   return process.platform === 'linux';
 }
 
-/** Windows refuses to sync a directory. NTFS keeps changes of names in its own journal. */
+/**
+ * Whether this system can sync a directory. Windows refuses to sync a directory. NTFS keeps changes of names in its own
+ * journal.
+ */
 export function canSyncDirectories(): boolean {
   return process.platform !== 'win32';
 }

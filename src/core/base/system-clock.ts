@@ -28,7 +28,7 @@ export const systemClock: WallClock = {
   captureContext,
 };
 
-/** Its timers do not keep the process alive. */
+/** A system clock whose timers do not keep the process alive. */
 export const backgroundClock: WallClock = {
   ...systemClock,
   after: (delayMs, fire) => startTimer(delayMs, fire, false),

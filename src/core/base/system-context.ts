@@ -4,7 +4,10 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { Clock, InContext } from './clock.ts';
 
-/** Much cheaper than AsyncResource.bind(), which defines properties on each function. */
+/**
+ * Captures the current asynchronous context. It is much cheaper than AsyncResource.bind(), which defines properties on each
+ * function.
+ */
 export function captureContext(): InContext {
   const resource = new AsyncResource('Kontiki');
   return run => resource.runInAsyncScope(run);

@@ -3,7 +3,7 @@
 import { stat } from 'node:fs/promises';
 import { type FileStamp, hasCode } from './files.ts';
 
-/** Null if the file does not exist. A rename keeps the version. */
+/** The version and time of change of a file, or null if it does not exist. A rename keeps the version. */
 export async function fileStamp(path: string): Promise<FileStamp | null> {
   try {
     const { size, mtimeMs, ctimeMs, mode } = await stat(path);

@@ -14,7 +14,10 @@ export function memoryLimitBytes(): number | null {
 
 let lastResidentBytes = 0;
 
-/** On Linux the call opens a file. A process without a free descriptor reports the last value. */
+/**
+ * The resident memory of this process. On Linux the call opens a file. A process without a free descriptor reports the last
+ * value.
+ */
 export function residentBytes(): number {
   try {
     lastResidentBytes = process.memoryUsage.rss();

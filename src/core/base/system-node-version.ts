@@ -2,7 +2,7 @@
 
 import { invalid } from './check-options.ts';
 
-/** A test keeps it equal to `engines` in package.json. */
+/** The oldest supported version of Node. A test keeps it equal to `engines` in package.json. */
 export const NODE_MIN = '26.9';
 
 /** Says what to do if this Node is too old. Bun and Deno report the version of Node that they imitate, so they pass. */

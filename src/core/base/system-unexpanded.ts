@@ -9,7 +9,10 @@ const HOME = /^~[\w.-]*(?=[/\\]|$)/;
 const VARIABLE =
   /\$\{[^}]*\}|\$\(\w+\)|\$[A-Z_]\w*|(?<=^|[/\\])\$[a-z]\w*|(?<=^|[/\\])%[A-Z_a-z]\w+%/g;
 
-/** Throws INVALID_OPTION. @param name The flag, variable or option that has the path. */
+/**
+ * Throws INVALID_OPTION if a path has a `~` or a variable that no shell has expanded. `name` is the flag, variable or option
+ * that has the path.
+ */
 export function checkExpanded(name: string, path: string): void {
   const shown = mayHavePassword(path) ? name : `${name} ${path}`;
   if (HOME.test(path))
@@ -22,7 +25,10 @@ export function checkExpanded(name: string, path: string): void {
     );
 }
 
-/** For a path that only Kontiki uses. It passes if the folder of that literal name exists, because that may have the data. */
+/**
+ * As checkExpanded(), for a path that only Kontiki uses. It passes if the folder of that literal name exists, because that
+ * may have the data.
+ */
 export function checkExpandedOrFound(name: string, path: string): void {
   const last = path.matchAll(VARIABLE).toArray().at(-1) ?? HOME.exec(path);
   if (last === null) return;

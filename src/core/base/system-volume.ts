@@ -6,7 +6,10 @@ import type { Volume } from './files.ts';
 
 const UNKNOWN: Volume = { totalBytes: Infinity, freeBytes: Infinity };
 
-/** Both numbers are Infinity if the file system reports no size. The path need not exist yet. */
+/**
+ * The total and free bytes of the volume that has the path. Both numbers are Infinity if the file system reports no size.
+ * The path need not exist yet.
+ */
 export function volumeOf(path: string): Volume {
   const parent = dirname(resolve(path));
   if (!existsSync(path) && parent !== path) return volumeOf(parent);
@@ -18,7 +21,10 @@ export function volumeOf(path: string): Volume {
   }
 }
 
-/** Blocks are counted in `frsize`, where the runtime reports it. `bsize` is the preferred size of a transfer, and may be far larger. */
+/**
+ * Converts the result of statfs() to a Volume. Blocks are counted in `frsize`, where the runtime reports it. `bsize` is the
+ * preferred size of a transfer, and may be far larger.
+ */
 export function volumeFrom({ bsize, frsize, blocks, bavail }: StatsFs): Volume {
   const unit = frsize || bsize;
   // ramfs, tmpfs without a limit and some FUSE file systems report no size.

@@ -4,7 +4,7 @@
 const TIME =
   /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)$/i;
 
-/** Milliseconds since 1970, without any smaller digits. NaN for an invalid time. */
+/** Parses a time into milliseconds since 1970, without any smaller digits. NaN for an invalid time. */
 export function parseTime(text: string): number {
   const [, day = '', time, offset = ''] = TIME.exec(text.trim()) ?? [];
   // Date.parse() takes 30 February for a day in March.

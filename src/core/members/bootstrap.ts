@@ -15,7 +15,7 @@ const FIRST_ELECTION_TICK_MS = 50;
 
 type NewCluster = Pick<Introduction, 'cluster' | 'members' | 'formats'>;
 
-/** Null while the node is no member yet. */
+/** Takes the next step of the plan to join, bootstrap or restore, and returns the member. Null while the node is no member yet. */
 export function tryToEnter(node: Context, admission: Admission): Member | null {
   const { plan, restore } = admission;
   if (plan.action === 'join') return join(node, admission, plan.via);

@@ -33,7 +33,10 @@ export function clustersToContest({ successors, foundAtStart, hasLeader }: Conte
     .map(({ cluster }) => cluster);
 }
 
-/** A `restoreFrom` that has acted for an earlier cluster has chosen nothing for this one. */
+/**
+ * Whether the cluster was restored from a backup that the operator has not chosen. A `restoreFrom` that has acted for an
+ * earlier cluster has chosen nothing for this one.
+ */
 export function isAutomaticRestore(
   { predecessors }: Lineage,
   { restoreFrom }: LineageChoices,
@@ -59,7 +62,7 @@ export interface StoppedMember {
   readonly lastWrite: LogIndex;
 }
 
-/** Null if the record needs no change. */
+/** The record after a member has stopped in order, or null if it needs no change. */
 export function withStoppedMember(own: LineageRecord, member: StoppedMember): LineageRecord | null {
   const { id, voters, loaded } = member;
   const { running = voters, applied = 0, lastWrite = 0 } = own.stop ?? {};
@@ -76,7 +79,7 @@ export function countsAsStopped(own: LineageRecord | undefined, id: NodeId): boo
   return own?.stop !== undefined && !own.stop.running.includes(id);
 }
 
-/** Null if the record needs no change. */
+/** The record after a stopped member has started again, or null if it needs no change. */
 export function withRunningMember(
   own: LineageRecord,
   id: NodeId,

@@ -4,7 +4,7 @@
 import type { Introduction } from '../engine/wire/introduction.ts';
 import { isAddressList } from './declarations.ts';
 
-/** Set by a node that does not agree to an empty cluster (restore.ts). */
+/** The result of an empty node's search for a backup. A node sets it if it does not agree to an empty cluster (restore.ts). */
 export type RestoreStatus =
   | { readonly state: 'found'; readonly checksum: string }
   /** `required`: there is no backup, and the node refuses to start an empty cluster. */
@@ -31,7 +31,7 @@ export function encodeEmptyNodeStatus(status: EmptyNodeStatus): string {
   return JSON.stringify(status);
 }
 
-/** Returns an empty status if the handshake has none, or a malformed one. */
+/** Reads an empty node's status from its handshake. Returns an empty status if the handshake has none, or a malformed one. */
 export function emptyNodeStatusOf({ card = '{}' }: Introduction): EmptyNodeStatus {
   try {
     const { repair, restore, declares, outdated, served } = JSON.parse(card) as Record<

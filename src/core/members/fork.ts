@@ -37,7 +37,10 @@ const FIRST_TERM = 1;
 const SAME: Comparison = { kind: 'same' };
 const UNKNOWN: Comparison = { kind: 'unknown' };
 
-/** @param parts The log, and then the database if there is one. Null for a part that can't be read. */
+/**
+ * Compares this replica's history with the cluster's.
+ * @param parts The log, and then the database if there is one. Null for a part that can't be read.
+ */
 export function compareHistories(
   parts: readonly (Evidence | null)[],
   theirs: ClusterHistory,

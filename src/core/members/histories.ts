@@ -23,7 +23,10 @@ export function sourceOf(one: OfHistory, all: readonly OfHistory[]): number {
   return isAlone ? one.cluster : historyOf(one);
 }
 
-/** The cluster's id is contested too, so that the empty members of 0.9, which can't tell the histories apart, wait. */
+/**
+ * The lineage record of one history of a forked cluster. The cluster's id is contested too, so that the empty members of
+ * 0.9, which can't tell the histories apart, wait.
+ */
 export function forkRecordOf(
   own: Lineage,
   history: number,

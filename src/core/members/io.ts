@@ -101,7 +101,7 @@ export interface StoredState {
   readonly recovery: RecoveryRecord | null;
 }
 
-/** A recovered cluster has replaced the cluster `of`. */
+/** The record that a recovered cluster has replaced the cluster `of`. */
 export interface RecoveryRecord extends Origin {
   readonly of: number;
 }
@@ -126,13 +126,19 @@ export type BackupLookup =
   /** There is no backup, and loading the data to import has failed. */
   | { readonly kind: 'importFailed'; readonly problem: string };
 
-/** `records` is null if they could not be read. `problem` is also set if writing this cluster's record failed. */
+/**
+ * The result of reading and writing the lineage records. `records` is null if they could not be read. `problem` is also set
+ * if writing this cluster's record failed.
+ */
 export interface RecordsResult {
   readonly records: readonly LineageRecord[] | null;
   readonly problem: string | null;
 }
 
-/** `overSuccessors`: the record replaces the clusters that have replaced this cluster's id. */
+/**
+ * The change to make to this cluster's lineage record. `overSuccessors`: the record replaces the clusters that have replaced
+ * this cluster's id.
+ */
 export type RecordWrite =
   | 'nothing'
   | 'ifMissing'

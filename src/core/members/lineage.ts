@@ -92,7 +92,10 @@ export interface LineageOwner extends PeerAddress {
   nameOf(id: NodeId): string;
 }
 
-/** The configured addresses count, because a copy that runs elsewhere begins with the original's address book. */
+/**
+ * The lineage of this cluster, from its membership. The configured addresses count, because a copy that runs elsewhere
+ * begins with the original's address book.
+ */
 export function lineageOf(membership: MembershipVersion, owner: LineageOwner): Lineage {
   const { cluster, config, members, predecessors = [] } = membership;
   const { token, index, isRehearsal } = owner;
@@ -195,8 +198,9 @@ export function isFromElsewhere(backup: Lineage | null, own: Lineage | null): bo
 }
 
 /**
- * One shared address is not enough, because a copy keeps the original's addresses for the voters that it does not run.
- * Its settings may leave those out. In any case they are a minority of its voters, or it would make no backup.
+ * Whether two lists of voters belong to the same deployment. One shared address is not enough, because a copy keeps the
+ * original's addresses for the voters that it does not run. Its settings may leave those out. In any case they are a
+ * minority of its voters, or it would make no backup.
  */
 export function isSameDeployment(a: readonly Voter[], b: readonly Voter[]): boolean {
   const shared = a.filter(one => b.some(({ address }) => address === one.address));
@@ -215,7 +219,10 @@ export function runsAtAnyOf(
   return voters.some(voter => members.some(({ address }) => address === voter.address));
 }
 
-/** Also true if a member has moved there, and the settings of the others still have its old address. */
+/**
+ * Whether the cluster may run at one of these addresses. That includes a member which has moved there, while the settings of
+ * the others still have its old address.
+ */
 export function mayRunAtAnyOf(lineage: Lineage, members: readonly PeerAddress[]): boolean {
   const hasMoved = (voter: Voter) => members.some(({ address }) => address === voter.bookAddress);
   return runsAtAnyOf(lineage, members) || lineage.voters.some(hasMoved);
@@ -227,7 +234,10 @@ export function hasYielded({ cluster, stop }: LineageRecord, copy: Lineage): boo
   return stop?.running.length === 0 && restored !== undefined && stop.lastWrite <= restored;
 }
 
-/** Includes the clusters that have automatically succeeded a copy since the original yielded, so that it can still restart. */
+/**
+ * The clusters that the original contests. They include those that have automatically succeeded a copy since the original
+ * yielded, so that it can still restart.
+ */
 export function contestedBy(original: LineageRecord, records: readonly LineageRecord[]): number[] {
   const { cluster, contests = [] } = original;
   const succeedsCopy = (one: LineageRecord) =>
@@ -257,7 +267,10 @@ export function successorsOf(
     .filter(record => replaces(record, cluster, records));
 }
 
-/** Null for a malformed value. Later releases may add properties, and raise the version only if the meaning changes. */
+/**
+ * Parses a lineage record. Null for a malformed value. Later releases may add properties, and raise the version only if the
+ * meaning changes.
+ */
 export function parseLineage(value: unknown): LineageRecord | null {
   const { version, token, cluster, index, voters, isRehearsal, ...rest } = Object(value);
   const predecessors = parsePredecessors(rest.predecessors);
@@ -295,7 +308,7 @@ export function decodeLineage(bytes: Uint8Array): LineageRecord | null {
   }
 }
 
-/** Undefined for a malformed value. */
+/** Parses a list of predecessors. Undefined for a malformed value. */
 export function parsePredecessors(value: unknown): Predecessor[] | undefined {
   const isValid = (one: unknown) => {
     const { cluster, position = 0, newest = 0, backup = '', addresses = [] } = Object(one);

@@ -134,7 +134,7 @@ export type Notice =
   | UpgradeNotice
   | SplitBrainNotice;
 
-/** About automatic membership (auto-members.ts). */
+/** A notice about automatic membership (auto-members.ts). */
 export type DeclaredNotice =
   | { readonly code: 'addingDeclared' | 'addingRetired'; readonly address: string }
   | { readonly code: 'removingUndeclared'; readonly node: NodeId };
@@ -153,7 +153,7 @@ export interface Mismatch {
 export type DeclaredWait =
   { readonly code: 'listUnrecorded' } | { readonly code: 'removalsPending'; readonly members: Ids };
 
-/** From the leader of a cluster that finishes upgrades by itself. `nodes` keep it in the format `formats`. */
+/** A notice from the leader of a cluster that finishes upgrades by itself. `nodes` keep it in the format `formats`. */
 export type UpgradeNotice =
   | { readonly code: 'upgradeHeld' | 'upgradeWaits'; readonly formats: number; readonly nodes: Ids }
   | { readonly code: 'finishingUpgrade'; readonly formats: number };

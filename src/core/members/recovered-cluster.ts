@@ -144,7 +144,10 @@ function isFormerMember(
   return origin !== null && pendingMembers.get(id)?.birth === 0;
 }
 
-/** The same replica may be recovered more than once; the recovery at the higher index is the later one. */
+/**
+ * Whether `theirs` is another recovery than `own`, and not an earlier one of the same replica. The same replica may be
+ * recovered more than once; the recovery at the higher index is the later one.
+ */
 export function isNewer(theirs: Origin, own: Origin | null): boolean {
   return own === null || own.birth !== theirs.birth || own.index < theirs.index;
 }

@@ -1,4 +1,4 @@
 // The distance that a new cluster keeps from the fencing tokens of an earlier one.
 
-/** Covers the fencing tokens that another cluster issued after the last one that is known. */
+/** The margin that is added to the last known fencing token. It covers those that another cluster has issued since. */
 export const TOKEN_MARGIN = 1_000_000;

@@ -6,5 +6,5 @@ export const CHALLENGE_HEADER = 'x-kontiki-challenge';
 export const PROOF_HEADER = 'x-kontiki-proof';
 /** The challenge, the expiry of a link, and the proof in hex with that link's key, separated by spaces. */
 export const LINK_HEADER = 'x-kontiki-link';
-/** Answers a proof with a token for the browser. */
+/** The path that answers a proof with a token for the browser. */
 export const TOKEN_PATH = '_api/token';

@@ -53,7 +53,7 @@ export interface LineageRecords {
   writeRecord(record: LineageRecord): Promise<void>;
 }
 
-/** Its errors say what is wrong, for the operator. */
+/** The place that holds a cluster's backups and lineage records. Its errors say what is wrong, for the operator. */
 export interface BackupLocation extends LineageRecords {
   /**
    * The backups, each cluster's in the order in which they were made. Empty only if there is certainly none.
@@ -73,7 +73,10 @@ export interface BackupParts
   readonly onlyReadsBackups?: boolean;
 }
 
-/** Only a repeated restore changes the lineage in a record: a cluster may move after it has replaced one. */
+/**
+ * Reads the lineage records, and writes this cluster's as `writes` asks. Only a repeated restore changes the lineage in a
+ * record: a cluster may move after it has replaced one.
+ */
 export async function exchangeRecords(
   location: LineageRecords,
   { own, writes }: { readonly own: LineageRecord; readonly writes: RecordWrite },
@@ -108,7 +111,10 @@ function recordToWrite(
   return withContests(stored ?? recordOf(own, records), writes.contests);
 }
 
-/** Resolves to null if the location fails or hangs, which must not stop a member that has data. */
+/**
+ * Reads from the backup location within a time limit. Resolves to null if the location fails or hangs, which must not stop a
+ * member that has data.
+ */
 export function readBriefly<T>(
   clock: Clock,
   read: (signal: AbortSignal) => Promise<T>,

@@ -40,8 +40,8 @@ export function obsoleteMarkers(sequence: Sequence, removed: readonly string[]):
 }
 
 /**
- * A copy of the directory may lack the markers. A future date must then not outrank a later state of the same cluster, so
- * such a backup moves before the first of those.
+ * Corrects the order of backups that are dated in the future. A copy of the directory may lack the markers. A future date
+ * must then not outrank a later state of the same cluster, so such a backup moves before the first of those.
  */
 export function misdatedFirst(backups: readonly StoredBackup[], wall: number): StoredBackup[] {
   const isFuture = ({ time }: StoredBackup) => time > wall + SKEW_MS_MAX;

@@ -6,12 +6,15 @@ export type BackupTimes = (time: number) => number;
 export const SKEW_MS_MAX = 60_000;
 const RETRY_MS = { first: 5000, max: 600_000, afterDue: 1000 };
 
-/** A time that is more than a period ahead comes from a wrong clock, and must not suspend the backups. */
+/** Whether a backup's time is more than a period ahead. Such a time comes from a wrong clock, and must not suspend the backups. */
 export function isFromFuture(time: number, wall: number, times: BackupTimes): boolean {
   return time - wall > SKEW_MS_MAX && time - wall > times(times(wall)) - times(wall);
 }
 
-/** @param last The time of the last good backup. */
+/**
+ * Whether the schedule calls for a backup now.
+ * @param last The time of the last good backup.
+ */
 export function isBackupDue(last: number, wall: number, times: BackupTimes): boolean {
   return times(last) <= wall || isFromFuture(last, wall, times);
 }
@@ -51,7 +54,10 @@ export class BackupFailures {
   }
 }
 
-/** Of a cluster's backups, oldest first: those beyond `keep` that precede the one that was just verified. */
+/**
+ * The backups to remove from a cluster's list, which is oldest first: those beyond `keep` that precede the one that was just
+ * verified.
+ */
 export function expiredBackups(own: readonly string[], verified: string, keep: number): string[] {
   return own.slice(0, Math.max(0, Math.min(own.length - keep, own.indexOf(verified))));
 }

@@ -10,7 +10,10 @@ import type { LineageRecords } from './backup-location.ts';
 
 const NAME = /^\.lineage-[0-9a-f]+\.json$/;
 
-/** @param clusterName Gives the id as messages and the names of backups have it. */
+/**
+ * The lineage records in a directory.
+ * @param clusterName Gives the id as messages and the names of backups have it.
+ */
 export function lineageRecordsIn(
   host: Host,
   dir: string,
@@ -23,7 +26,10 @@ export function lineageRecordsIn(
   };
 }
 
-/** A damaged record counts as missing, so that its cluster writes it again, and the other records still count. */
+/**
+ * Reads the lineage records among these files. A damaged record counts as missing, so that its cluster writes it again, and
+ * the other records still count.
+ */
 export async function readRecordFiles(
   names: readonly string[],
   read: (name: string) => Promise<Uint8Array>,

@@ -81,7 +81,7 @@ export type RecoveryStore = Pick<
   'identity' | 'recovered' | 'notes' | 'append' | 'flush' | 'keepHeir' | 'keepNote' | 'close'
 >;
 
-/** Called with the possible loss. The recovery proceeds only if it returns true. */
+/** A callback that gets the possible loss. The recovery proceeds only if it returns true. */
 export type AcceptLoss = (loss: Loss) => boolean | Promise<boolean>;
 
 export function newestVersion(
@@ -118,7 +118,7 @@ export interface RecoveryParts {
   readonly force: string;
 }
 
-/** Closes the store and the transport in any case. */
+/** Turns one member's data into a new cluster of one node, if `accept` agrees. Closes the store and the transport in any case. */
 export async function forceNewCluster(parts: RecoveryParts, accept: AcceptLoss): Promise<boolean> {
   const { store, transport } = parts;
   try {

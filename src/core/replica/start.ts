@@ -79,7 +79,10 @@ async function open<T>(parts: StartParts<T>): Promise<T> {
   return parts.launch(isDiscarded ? await parts.openStore() : store);
 }
 
-/** A snapshot file beside a blank log may be the last copy of something, so it counts as use. */
+/**
+ * Whether the store has never held a member's state. A snapshot file beside a blank log may be the last copy of something,
+ * so it counts as use.
+ */
 export function isUnused({ recovered, newestSnapshot }: LogStore): boolean {
   if (newestSnapshot !== null) return false;
   if (recovered === null) return true;

@@ -34,7 +34,7 @@ export function adminProof(secret: MemberProof['secret'], port: number, challeng
   return [challenge, ...proofs].join(' ');
 }
 
-/** The hook of the chart for applications has a copy of this text. */
+/** The text that a proof for the admin port covers. The hook of the chart for applications has a copy of it. */
 export function adminStatement(port: number, challenge: string): string {
   return `kontiki admin ${ADMIN_HOST}:${port} ${challenge}`;
 }

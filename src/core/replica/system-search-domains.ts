@@ -8,13 +8,16 @@ export interface SearchRules {
   readonly ndots: number;
 }
 
-/** A system without the file, such as Windows, has no search domains. */
+/** Reads the DNS search rules from /etc/resolv.conf. A system without the file, such as Windows, has no search domains. */
 export async function systemSearchRules(): Promise<SearchRules> {
   const text = await readFile('/etc/resolv.conf', 'utf8').catch(() => '');
   return parseSearchRules(text, process.env);
 }
 
-/** The last `search` or `domain` line counts. The variables LOCALDOMAIN and RES_OPTIONS override the file. */
+/**
+ * Parses the search rules of a resolv.conf. The last `search` or `domain` line counts. The variables LOCALDOMAIN and
+ * RES_OPTIONS override the file.
+ */
 export function parseSearchRules(
   text: string,
   { LOCALDOMAIN, RES_OPTIONS = '' }: Readonly<Record<string, string | undefined>>,

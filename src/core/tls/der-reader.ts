@@ -28,13 +28,13 @@ export function readValues(bytes: Buffer): DerValue[] {
   return values;
 }
 
-/** Throws unless the value is a sequence. */
+/** The values in a sequence. Throws if the value is no sequence. */
 export function readSequence(value: DerValue | undefined): DerValue[] {
   if (value?.tag !== Tag.sequence) throw new Error('a sequence is missing');
   return readValues(value.content);
 }
 
-/** Milliseconds since 1970; null for a value that is not a time. */
+/** Decodes a time into milliseconds since 1970; null for a value that is not a time. */
 export function readTime(value: DerValue | undefined): number | null {
   if (value?.tag !== Tag.shortTime && value?.tag !== Tag.longTime) return null;
   const text = value.content.toString('latin1');

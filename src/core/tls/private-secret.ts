@@ -38,7 +38,7 @@ export function keepPrivateSecrets(files: readonly string[] = privateFiles()): B
   );
 }
 
-/** Creates nothing. */
+/** Reads the private secrets that exist, and creates none. */
 export function findPrivateSecrets(files: readonly string[] = privateFiles()): Buffer[] {
   return files.flatMap(file => {
     try {

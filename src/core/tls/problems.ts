@@ -57,7 +57,7 @@ const MESSAGES: readonly (readonly [said: string, meant: string])[] = [
   ['alert certificate required', 'it requires a certificate from this side'],
 ];
 
-/** This side refuses the other one after the handshake. The message says why. */
+/** The error with which this side refuses the other one after the handshake. The message says why. */
 export class TlsRefusal extends Error {}
 
 /** The message for a TLS error; null if the error is unrelated to TLS, or is clear as it is. */

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 
-/** A file can't be used; the message names it. */
+/** The error for a TLS or secret file that can't be used. The message names the file. */
 export class TlsFileError extends Error {
   override readonly name = 'TlsFileError';
 }

@@ -4,7 +4,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { listingOf, type RevocationList } from './revocation-list.ts';
 
-/** Chains that are longer are refused. */
+/** The length of the longest certificate chain that is accepted. */
 export const CHAIN_LENGTH_MAX = 16;
 
 export class Revocations {
@@ -76,7 +76,10 @@ export class Revocations {
   }
 }
 
-/** Node gives a distinguished name with one attribute per line and control characters escaped. */
+/**
+ * Formats a distinguished name as one quoted line. Node gives a distinguished name with one attribute per line and control
+ * characters escaped.
+ */
 export function oneLine(name: string | undefined): string {
   return `"${(name ?? '').replaceAll('\n', ', ')}"`;
 }

@@ -2,7 +2,7 @@
 
 import { encodingOf } from '../base/text-encoding.ts';
 
-/** Drops all byte-order marks, because concatenated files have one in the middle too. */
+/** Decodes a text file in UTF-8 or UTF-16. Drops all byte-order marks, because concatenated files have one in the middle too. */
 export function decodeText(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
   // A Unix tool may have appended a line break of one byte to UTF-16.

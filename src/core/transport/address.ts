@@ -10,7 +10,10 @@ export interface HostPort {
 const HOST_CHARS_MAX = 255;
 const CLIENT_SUFFIX = '.client.invalid:0';
 
-/** Takes `name:7001`, `10.0.0.1:7001` and `[::1]:7001`. Throws a TransportError BAD_ADDRESS. */
+/**
+ * Splits an address into host and port. Takes `name:7001`, `10.0.0.1:7001` and `[::1]:7001`. Throws a TransportError
+ * BAD_ADDRESS.
+ */
 export function parseAddress(address: string): HostPort {
   const match = /^(?:\[([0-9a-fA-F:.%\w]+)\]|([^\s:[\]/@]+)):(\d{1,5})$/.exec(address);
   const host = match?.[1] ?? match?.[2];

@@ -32,7 +32,10 @@ export function sameIdAdvice(theirs: number, mine: number): string {
   );
 }
 
-/** An id of 0 matches any other: a node that only probes, or is about to join, need not know the cluster's id. */
+/**
+ * Whether two cluster ids match. An id of 0 matches any other: a node that only probes, or is about to join, need not know
+ * the cluster's id.
+ */
 export function isSameClusterId(theirs: number, mine: number): boolean {
   return theirs === mine || theirs === 0 || mine === 0;
 }

@@ -139,7 +139,7 @@ export type PlainAction =
       readonly last: { readonly term: number; readonly index: number };
     };
 
-/** Undefined for an action of worded-actions.ts. */
+/** The phrase for an action of advice. Undefined for an action of worded-actions.ts. */
 export function plainPhrase(one: PlainAction): string | undefined {
   switch (one.action) {
     case 'removeDamagedBackup':

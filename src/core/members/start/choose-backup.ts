@@ -64,7 +64,10 @@ export interface Candidate extends StoredBackup {
   readonly toIgnore: readonly number[];
 }
 
-/** `missing`: the backup that the operator has chosen is not there. `candidates` has each cluster's newest backup. */
+/**
+ * The reason why no backup can be chosen. `missing`: the backup that the operator has chosen is not there. `candidates` has
+ * each cluster's newest backup.
+ */
 export interface NoChoice {
   readonly why: 'foreign' | 'ambiguous' | 'contested' | 'forked' | 'missing';
   readonly candidates: readonly Candidate[];
@@ -72,7 +75,10 @@ export interface NoChoice {
   readonly toIgnore: readonly number[];
 }
 
-/** `restoredBefore`: the operator's choice has no effect, because it has acted before. Ignoring these clusters repeats it. */
+/**
+ * The decision about which backup to restore. `restoredBefore`: the operator's choice has no effect, because it has acted
+ * before. Ignoring these clusters repeats it.
+ */
 export type BackupChoice = { readonly restoredBefore?: readonly number[] } & (
   | { readonly kind: 'none' }
   | ({ readonly kind: 'chosen' } & ChosenBackup)
@@ -270,7 +276,10 @@ function hasLeft(one: StoredBackup, declared: DeclaredCluster): boolean {
   );
 }
 
-/** A backup without a lineage takes that of its cluster's earlier ones, as during a rolling upgrade. */
+/**
+ * The last backup of each cluster in the list. A backup without a lineage takes that of its cluster's earlier ones, as
+ * during a rolling upgrade.
+ */
 export function newestOfEachCluster(backups: readonly StoredBackup[]): StoredBackup[] {
   const newest = new Map<number, StoredBackup>();
   for (const backup of backups) {

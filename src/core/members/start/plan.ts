@@ -58,7 +58,7 @@ export type StartPlan =
   | { readonly action: 'bootstrap' | 'restore'; readonly peers: EmptyPeers }
   | { readonly action: 'wait'; readonly reason: WaitReason };
 
-/** A member with data waits this long for a backup location that hangs. */
+/** The time for which a member with data waits for a backup location that hangs. */
 export const LOCATION_WAIT_MS = 3000;
 
 const OPEN: StartPlan = { action: 'open' };

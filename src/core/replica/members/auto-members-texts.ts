@@ -9,7 +9,10 @@ import type { DeclaredNotice, DeclaredWait, Mismatch } from '../../members/notic
 
 type NameOf = (id: NodeId) => string;
 
-/** @param isOutdated The cluster has replaced the list with which this node was started. */
+/**
+ * Explains the problem of a node that the cluster does not list as a member.
+ * @param isOutdated The cluster has replaced the list with which this node was started.
+ */
 export function explainUnlisted(
   problem: string,
   isOutdated: boolean,

@@ -9,7 +9,7 @@ import {
 } from '../../engine/wire/introduction.ts';
 import { knownMembers, type MembershipVersion } from '../../members/address-book.ts';
 
-/** Throws INVALID_OPTION. The form of an address is left to the transport. */
+/** Throws INVALID_OPTION unless the address is a string of an allowed length. Its form is left to the transport. */
 export function checkAddress(id: NodeId, address: unknown): void {
   if (typeof address === 'string' && !isAddressTooLong(address)) return;
   throw invalid(

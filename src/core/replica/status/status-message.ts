@@ -18,7 +18,7 @@ import type {
 import type { ForwardProposals, Message } from '../../engine/raft/messages.ts';
 import type { NodeId } from '../../engine/raft/types.ts';
 
-/** `all` also asks for the statuses that the peer has received. */
+/** A request for statuses, or its reply. `all` also asks for the statuses that the peer has received. */
 export type StatusMessage =
   { readonly ask: 'own' | 'all' } | { readonly statuses: readonly ReceivedStatus[] };
 
@@ -32,7 +32,7 @@ export function encodeStatusMessage(from: NodeId, to: NodeId, content: StatusMes
   return { kind: 'forward', from, to, term: 0, batch: 0, proposals: [proposal] };
 }
 
-/** Null for a malformed message. Statuses of an unknown shape are left out. */
+/** Decodes a status message. Null for a malformed message. Statuses of an unknown shape are left out. */
 export function decodeStatusMessage(message: Message): StatusMessage | null {
   try {
     const { data } = (message as ForwardProposals).proposals[0]!;

@@ -11,7 +11,10 @@ import {
 
 const OTHERS_MAX = 16;
 
-/** @param statuses The leader's first. */
+/**
+ * A shortened form of the members' statuses.
+ * @param statuses The leader's first.
+ */
 export function summaryOf([leader, ...others]: readonly ReceivedStatus[]): ReceivedStatus[] {
   const { id, links, version } = leader!.status;
   const running = new Set([id, ...links.filter(one => one.state !== 'down').map(({ to }) => to)]);

@@ -15,7 +15,10 @@ import { scopeProblem } from './scope.ts';
 
 const RESETS: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE']);
 
-/** Calls `answered` exactly once, and never before this function returns. */
+/**
+ * Asks which node answers at an address, over each route to it. Calls `answered` exactly once, and never before this
+ * function returns.
+ */
 export function probe(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
   const routes = host.routesTo(address);
   const answers: Answer[] = [];
@@ -39,7 +42,10 @@ export function probe(host: LinkHost, address: string, answered: (answer: Answer
   for (const route of routes) probeRoute(host, route, onAnswer);
 }
 
-/** @param ip Replaces the lookup of the address's host. */
+/**
+ * Probes an address over one route.
+ * @param ip Replaces the lookup of the address's host.
+ */
 export function probeRoute(
   host: LinkHost,
   address: string,
@@ -95,7 +101,7 @@ export function probeRoute(
   socket.on('close', () => finish({ problem: HUNG_UP, ...unanswered() }));
 }
 
-/** A name with several IP addresses fails with one error for each, and all must be refusals. */
+/** Whether a connection was refused. A name with several IP addresses fails with one error for each, and all must be refusals. */
 export function isRefusal(error: Error): boolean {
   const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
   return errors.every(one => (one as SocketError).code === 'ECONNREFUSED');

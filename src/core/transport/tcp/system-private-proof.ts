@@ -29,7 +29,10 @@ export const PROOF_REQUEST = encodeHello({
   introduction: null,
 });
 
-/** Compares only the purpose and the expected node, because other releases name other versions. */
+/**
+ * Whether the head of a hello asks for a proof of the private secret. Compares only the purpose and the expected node,
+ * because other releases name other versions.
+ */
 export function isProofRequest(head: Buffer): boolean {
   return head.subarray(6, 32).equals(PROOF_REQUEST.subarray(6, 32));
 }

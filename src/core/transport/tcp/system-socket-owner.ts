@@ -3,14 +3,20 @@
 import { readFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 
-/** `gone`: the other end is closed already. `unknown`: the system has no such table. */
+/**
+ * The user who owns the other end of a local connection, compared with this process's. `gone`: the other end is closed
+ * already. `unknown`: the system has no such table.
+ */
 export type Owner = 'same' | 'other' | 'gone' | 'unknown';
 
 /** The local port, the remote port, the state, the user and the inode. */
 const ROW = /^ *\d+: \w+:(\w+) \w+:(\w+) (\w+) \S+ \S+ \S+ +(\d+) +\d+ +(\d+)/gm;
 const LISTENING = '0A';
 
-/** @param side That of this process. A connection that is not accepted yet has no owner, so a dialer asks for the listener's. */
+/**
+ * Looks up who owns the other end of a local connection.
+ * @param side That of this process. A connection that is not accepted yet has no owner, so a dialer asks for the listener's.
+ */
 export async function ownerOf(socket: Socket, side: 'dialed' | 'accepted'): Promise<Owner> {
   const { localPort, remotePort } = socket;
   const tables = await Promise.all(

@@ -69,7 +69,7 @@ export function createNode(
 export function createNode<M extends AnyStateMachine, Promised = NotPromised>(
   options: NodeOptions<M> & { readonly machine: Synchronous<Promised> },
 ): Promise<KontikiNode<M>>;
-/** Without a state machine: for locks, elections and maps alone. */
+/** Creates and starts a node without a state machine, for locks, elections and maps alone. */
 export function createNode(
   options: Omit<NodeOptions<NoMachine>, 'machine'>,
 ): Promise<KontikiNode<NoMachine>>;

@@ -14,7 +14,7 @@ import { systemPlatform } from './join/platform.ts';
 export type JoinRecoverOptions<M extends AnyStateMachine = AnyStateMachine> = JoinOptions<M> &
   Pick<RecoverOptions, 'acceptSecondCluster'> & { readonly dataDir: string };
 
-/** For a node of joinCluster(). */
+/** Turns the data of a node of joinCluster() into a new single-node cluster if `accept` agrees. */
 export function recoverCluster<M extends AnyStateMachine>(
   options: JoinRecoverOptions<M>,
   accept: AcceptLoss,

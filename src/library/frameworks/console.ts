@@ -27,7 +27,7 @@ export interface ConsoleOptions<Request = HttpRequest> {
   readonly admin?: boolean | ((request: Request) => boolean | Promise<boolean>);
 }
 
-/** Answers every request that it gets. Never rejects. */
+/** The console's request handler. It answers every request that it gets, and never rejects. */
 export type ConsoleHandler<Request = HttpRequest> = (
   request: Request,
   response: HttpResponse,

@@ -13,7 +13,7 @@ interface Exchange {
   readonly response: ServerResponse | ServerHttp2Stream | null;
 }
 
-/** Closing an idle connection could cross a new request, so a shutdown waits until none has been open for this long. */
+/** The time without an open request for which a shutdown waits, because closing an idle connection could cross a new request. */
 export const QUIET_MS = 1000;
 export const POLL_MS = 10;
 const EVENT_STREAM = /^(content-type: *)?text\/event-stream/im;

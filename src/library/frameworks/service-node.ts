@@ -33,6 +33,7 @@ export interface ServiceNode {
 const CREATE_NODE_OPTIONS = ['transport', 'instances', 'id', 'storage'];
 
 /**
+ * Opens the node for a framework's plugin or module.
  * @param logger The framework's logger, used unless the options have one.
  * @param closeApplication Called on a signal that the application does not handle, if the node is joinCluster()'s.
  */

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 
 export const TESTED_VERSIONS = { NestJS: [10, 11, 12], Fastify: [4, 5] } as const;
 
-/** Null for a tested version, and for one that is not known, as in a bundle. */
+/** The warning for an untested version of a framework. Null for a tested version, and for one that is not known, as in a bundle. */
 export function versionWarning(
   framework: keyof typeof TESTED_VERSIONS,
   version: string | undefined,

@@ -12,7 +12,7 @@ import {
 const OTHERS_MAX = 16;
 
 /**
- * A shortened form of the members' statuses.
+ * The leader's status and those of a few notable members, in a shortened form.
  * @param statuses The leader's first.
  */
 export function summaryOf([leader, ...others]: readonly ReceivedStatus[]): ReceivedStatus[] {

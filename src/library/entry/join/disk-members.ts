@@ -31,7 +31,7 @@ export function idOfName(name: string): number {
   return crc32c(new TextEncoder().encode(name)) || 1;
 }
 
-/** The name of a member is its host without the domain, and its port unless that is the default. */
+/** The member at an address. The name of a member is its host without the domain, and its port unless that is the default. */
 export function memberAt(address: string): DiskMember {
   const { host, port } = parseAddress(address);
   const label = isIP(host) === 6 ? `[${host.toLowerCase()}]` : shortHost(host);
@@ -39,7 +39,10 @@ export function memberAt(address: string): DiskMember {
   return { id: idOfName(name), name, address };
 }
 
-/** It takes the id of its host name, so that it keeps its data when that name is listed among peers later. */
+/**
+ * The member of a node without peers. It takes the id of its host name, so that it keeps its data when that name is listed
+ * among peers later.
+ */
 export function loneMember(hostName: string): DiskMembers {
   const id = idOfName(shortHost(hostName));
   // Backups record the name and the address, and the host name of a laptop or a container changes.

@@ -19,7 +19,10 @@ export function memberOptionsOf(service: string, { self, declared }: DiskMembers
   };
 }
 
-/** @param addressOf Finds a member that the list does not have, as during a resize. */
+/**
+ * The members' names for a node with a data directory.
+ * @param addressOf Finds a member that the list does not have, as during a resize.
+ */
 export function namedMembersOf(
   { self, declared }: DiskMembers,
   addressOf: (id: NodeId) => string | undefined = () => undefined,

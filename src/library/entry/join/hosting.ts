@@ -26,7 +26,10 @@ const SERVERLESS = {
   FUNCTIONS_WORKER_RUNTIME: 'Azure Functions',
 };
 
-/** Null if the platform is unknown, or allows at least 30 seconds. */
+/**
+ * The times of a shutdown for this platform's short grace period. Null if the platform is unknown, or allows at least 30
+ * seconds.
+ */
 export function shortStopOf(variables: Variables): ShortStop | null {
   const [platform, graceMs] = graceOf(variables) ?? ['', GRACE_MS];
   if (graceMs >= GRACE_MS) return null;

@@ -28,7 +28,7 @@ const FIXED = {
   dataDir: null,
 } as const;
 
-/** With a replicated state machine. */
+/** Joins the cluster of this service's replicas with a replicated state machine. */
 export function joinCluster<M extends AnyStateMachine, Promised = NotPromised>(
   options: JoinOptions<M> & { readonly machine: M & Synchronous<Promised> },
 ): Promise<KontikiNode<M>>;
@@ -41,7 +41,10 @@ export async function joinCluster(options: object): Promise<KontikiNode<AnyState
   return (await join(options as AnyJoinOptions)).node;
 }
 
-/** @param ownVariables The KONTIKI_* variables that the caller has read itself. */
+/**
+ * Opens the node of this name, or shares the one that this process has opened already.
+ * @param ownVariables The KONTIKI_* variables that the caller has read itself.
+ */
 export async function join(
   options: AnyJoinOptions,
   ownVariables?: readonly string[],

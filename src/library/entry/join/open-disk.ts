@@ -39,7 +39,10 @@ import { recoverAtStart } from './recover-at-start.ts';
 
 type Node = KontikiNode<AnyStateMachine>;
 
-/** @param signal Ends the wait of a damaged or removed node for its cluster. */
+/**
+ * Opens the node of joinCluster() with a `dataDir`.
+ * @param signal Ends the wait of a damaged or removed node for its cluster.
+ */
 export async function openOnDisk(
   options: AnyJoinOptions,
   planned: DiskMembers,
@@ -104,7 +107,7 @@ function lacksItsMachine({ machine, dataDir }: AnyJoinOptions): boolean {
   return !(machine && isDurable(machine)) && existsSync(join(dataDir!, DATABASE_DIR));
 }
 
-/** An isolated node must not touch `dataDir`, so it gets a directory that ends with it. */
+/** Opens an isolated node in a temporary directory that ends with it, because such a node must not touch `dataDir`. */
 export async function openIsolatedOnDisk(
   options: AnyJoinOptions,
   logger: Logger,
@@ -154,7 +157,10 @@ function checkBackupPlace({ backups, dataDir }: AnyJoinOptions): void {
   );
 }
 
-/** Null also if the file can't be read: opening the storage then reports or repairs that. */
+/**
+ * Reads the identity in a data directory, if it has one. Null also if the file can't be read: opening the storage then
+ * reports or repairs that.
+ */
 export async function storedIdentity(dataDir: string) {
   const disk = new NodeDisk(dataDir);
   try {

@@ -71,7 +71,10 @@ export function entriesOf(peers: string | readonly string[]): readonly string[] 
   return entries;
 }
 
-/** Not localInstances(), which createNode() would refuse although the limit to one machine is declared. */
+/**
+ * The peers that share a directory on this machine. This avoids localInstances(), which createNode() would refuse although
+ * the limit to one machine is declared.
+ */
 export function directoryPeers(path: string, environment?: Environment): Peers {
   const directory = new PeerDirectory(path, environment);
   return {

@@ -21,7 +21,10 @@ const UNTRUSTED =
 const PRIVATE_CA =
   "If the provider has a private CA, download its certificate and add sslrootcert=/path/to/ca.pem. If it publishes none, as Heroku, sslmode=no-verify encrypts without checking the server's identity";
 
-/** Throws if a part of the URL would be misread or ignored, so that it might name other data than its author means. */
+/**
+ * Parses a PostgreSQL URL. Throws if a part of the URL would be misread or ignored, so that it might name other data than
+ * its author means.
+ */
 export function parsePostgresUrl(text: string): PostgresUrl {
   // Like `pg`, accepts a user without a host, as for a Unix socket.
   const url = [text, text.replace('@/', '@localhost/')]

@@ -19,7 +19,10 @@ import { namedMembersOf } from './disk-settings.ts';
 
 const VARIABLE = 'KONTIKI_RECOVER_FROM';
 
-/** Rejects if an accepted recovery is refused or fails. Otherwise the usual start follows. */
+/**
+ * Recovers the cluster from this member's data before its start, if the variable asks for that. Rejects if an accepted
+ * recovery is refused or fails. Otherwise the usual start follows.
+ */
 export async function recoverAtStart(
   value: string,
   members: DiskMembers,

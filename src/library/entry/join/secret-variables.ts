@@ -3,7 +3,7 @@
 import type { AnyJoinOptions, Variables } from './options.ts';
 import { withVariables } from './variables.ts';
 
-/** Ignores the other variables, whose faults do not concern the secret. */
+/** The secret that the environment gives. Ignores the other variables, whose faults do not concern the secret. */
 export function secretIn(
   { KONTIKI_SECRET, KONTIKI_SECRET_FILE }: Variables,
   exists: (path: string) => boolean,

@@ -15,7 +15,7 @@ type Signal = (typeof SIGNALS)[number];
 /** npm passes a Ctrl-C on to a process that the terminal has signalled too. */
 const DUPLICATE_MS = 1000;
 const REMIND_MS = 10_000;
-/** Once the jobs have drained, a request that never ends may delay the handover and the last checkpoint this long. */
+/** The time for which a request that never ends may delay the handover and the last checkpoint, once the jobs have drained. */
 export const REQUESTS_MS_MAX = 10_000;
 const EXIT_MS = 100;
 

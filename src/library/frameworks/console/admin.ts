@@ -50,8 +50,8 @@ export function adminCalls(node: Node): AdminSource {
 }
 
 /**
- * A warning is shown by every logger, and without one too.
- * @param logsReason False if the error may quote what the command leaves out.
+ * Runs an operator's command, and logs it as a warning, which is shown by every logger and without one too. `logsReason` is
+ * false if the error may quote what the command leaves out.
  */
 export async function logged<Answer>(
   { inspector }: Pick<Node, 'inspector'>,

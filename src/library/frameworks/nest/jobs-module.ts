@@ -12,7 +12,10 @@ const DRAIN_MS = 20_000;
 class KontikiJobsModule {}
 class KontikiDrainModule {}
 
-/** @param service The token of a global provider of the ServiceNode. */
+/**
+ * The Nest module with the lifecycle hooks that start and drain the jobs.
+ * @param service The token of a global provider of the ServiceNode.
+ */
 export function jobsModule(service: symbol): DynamicModule {
   const hooks = { provide: 'hooks', inject: [service, ModulesContainer], useFactory: hooksOf };
   const drain = { ...hooks, useFactory: drainHookOf };

@@ -42,6 +42,7 @@ export interface Decision {
 }
 
 /**
+ * Decides from a round's reports which state is kept.
  * @param keep The node whose state an operator has chosen, or NO_NODE.
  * @param previous The current answerer. It keeps that role if it can, because commands are already being sent to it.
  */

@@ -71,7 +71,7 @@ export function emptyTable(): AgreementTable {
   };
 }
 
-/** Returns the decision if the command ends a round. */
+/** Applies a command to the agreement table. Returns the decision if the command ends a round. */
 export function applyAgreement(
   table: AgreementTable,
   index: LogIndex,

@@ -19,7 +19,7 @@ const RETRY_MS = 20;
 const UNRECORDED =
   "the cluster has not yet recorded this lock's ttlMs in the lease in its checkpoint store. Check that the store works, and try again.";
 
-/** Valid for one cluster. */
+/** A client's record of the conditions on which it may be granted a lock. It is valid for one cluster. */
 export class LockPermit {
   readonly #parts: PermitParts;
   #index = 0;

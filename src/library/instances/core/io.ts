@@ -100,7 +100,7 @@ export interface HolderChecked {
   readonly isGone: boolean;
 }
 
-/** `index` and `token` are those of the journal's end. */
+/** A description of the stored checkpoint. `index` and `token` are those of the journal's end. */
 export interface CheckpointInfo extends CheckpointVersion, StateCopy {
   /** The cluster format version that its state may depend on. */
   readonly formats: number;
@@ -114,7 +114,10 @@ export interface CheckpointLoaded {
   readonly problem: string | null;
 }
 
-/** `conflict`: the store has a newer checkpoint, or a later record of the journal than was loaded. */
+/**
+ * The result of saving a checkpoint. `conflict`: the store has a newer checkpoint, or a later record of the journal than was
+ * loaded.
+ */
 export type SaveOutcome = 'saved' | 'conflict' | 'failed';
 
 export type Input =

@@ -8,7 +8,7 @@ import { type InstanceStatus, promisedVoterSet, votersOf } from './status.ts';
 
 type ClusterAge = Pick<InstanceStatus, 'founded' | 'promisedCluster'>;
 
-/** The oldest cluster first. */
+/** Compares clusters by age, to sort the oldest first. */
 export function byAge(a: ClusterAge, b: ClusterAge): number {
   return a.founded - b.founded || a.promisedCluster - b.promisedCluster;
 }

@@ -114,7 +114,7 @@ export function encodeStatus(status: InstanceStatus): string {
   return JSON.stringify(renamed(status, SENT_NAMES));
 }
 
-/** Returns null if the text is not a valid status. Fields added by later releases are ignored. */
+/** Parses an instance's status. Returns null if the text is not a valid status. Fields added by later releases are ignored. */
 export function parseStatus(text: string): InstanceStatus | null {
   try {
     const status = renamed(JSON.parse(text), OWN_NAMES) as InstanceStatus;

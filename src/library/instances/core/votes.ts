@@ -17,7 +17,10 @@ import {
 /** Short, because platforms kill a leaving instance whether it votes or not: PM2 after 1.6 s by default. */
 const SUCCESSOR_MS = 1000;
 
-/** Four voters tolerate no more failures than three. A second voter keeps each write on two machines. */
+/**
+ * The number of voters for this many instances. Four voters tolerate no more failures than three. A second voter keeps each
+ * write on two machines.
+ */
 export function voterCount(instances: number, votersMax: number): number {
   return Math.min(instances === 4 ? 3 : instances, votersMax);
 }

@@ -25,7 +25,7 @@ const PROPOSE = { do: 'propose' } as const;
 /** A scratch buffer for the messages of fixed size. */
 const scratch = new ByteWriter();
 
-/** Returns null if the message has no binary form. */
+/** Encodes a guest message in its binary form; null if it has none. */
 export function encodeBinary(message: GuestMessage): Uint8Array | null {
   scratch.reset();
   if (message.kind === 'call' || message.kind === 'clientCall') {
@@ -55,7 +55,7 @@ export function encodeBinary(message: GuestMessage): Uint8Array | null {
   return writer.view();
 }
 
-/** Returns null unless the bytes are in binary form. Throws if they are malformed. */
+/** Decodes the binary form of a guest message. Returns null unless the bytes are in binary form. Throws if they are malformed. */
 export function decodeBinary(bytes: Uint8Array): GuestMessage | null {
   const reader = new ByteReader(bytes);
   const tag = reader.u8();

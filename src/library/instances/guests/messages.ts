@@ -13,7 +13,10 @@ import type { LeaseMessage } from '../lease/io.ts';
 import { decodeBinary, encodeBinary } from './binary-messages.ts';
 import { isValidGuestMessage } from './message-shape.ts';
 
-/** Half of a link's send queue. A guest that needs a larger message fetches the state instead. */
+/**
+ * The size limit of a guest message, which is half of a link's send queue. A guest that needs a larger message fetches the
+ * state instead.
+ */
 export const GUEST_MESSAGE_BYTES_MAX = 32 * 1024 * 1024;
 
 export type GuestMessage =
@@ -114,7 +117,10 @@ export function encodeGuestMessage(
   };
 }
 
-/** Null for a message of another cluster, a malformed one, or one of a kind that only a later release knows. */
+/**
+ * Decodes a guest message and its body. Null for a message of another cluster, a malformed one, or one of a kind that only a
+ * later release knows.
+ */
 export function decodeGuestMessage(
   cluster: number,
   { batch, proposals: [head, body] }: ForwardProposals,

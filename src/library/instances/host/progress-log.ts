@@ -6,7 +6,7 @@ import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { MembershipVersion } from '../../../core/members/address-book.ts';
 import { roleText } from './texts.ts';
 
-/** `loading`: it is about to be served. `unserved`: its calls fail. */
+/** The state of a standby. `loading`: it is about to be served. `unserved`: its calls fail. */
 export type StandbyKind = 'loading' | 'served' | 'unserved';
 
 const REMIND_MS = 10_000;

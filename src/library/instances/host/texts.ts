@@ -18,7 +18,7 @@ export const RESTART_REASONS: Readonly<Record<RestartReason, string>> = {
     'another cluster has taken over the lease in the checkpoint store, and may lack the latest writes of this one. This one was blocked, paused or cut off for longer than checkpoint.leaseMs',
 };
 
-/** With a store. */
+/** The texts of the reasons for a restart that apply with a store. */
 export const STORED_RESTART_REASONS: Readonly<Partial<Record<RestartReason, string>>> = {
   lost: 'the cluster has lost its quorum, and the next one continues from the journal',
   replaced:

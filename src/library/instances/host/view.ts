@@ -45,7 +45,10 @@ export function factsOf({ incarnation, store, agreement }: InstanceView): Facts 
   return facts;
 }
 
-/** @param end Null while the instance runs. */
+/**
+ * The status report of an instance.
+ * @param end Null while the instance runs.
+ */
 export function reportOf(
   { core, incarnation, store, agreement }: InstanceView,
   waitsFor: string | null,

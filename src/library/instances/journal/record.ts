@@ -63,7 +63,7 @@ export function encodeRecord(record: DecodedRecord): JournalRecord {
   return { sequence, data: writer.view() };
 }
 
-/** Throws for the record of a newer release. */
+/** Decodes a record of the journal. Throws for the record of a newer release. */
 export function decodeRecord({ sequence, data }: JournalRecord): DecodedRecord {
   const end = data.length - CHECKSUM_BYTES;
   if (end < 1 || new ByteReader(data, end).u32() !== crc32c(data, 0, end))

@@ -26,8 +26,8 @@ export function outcomesOf(records: readonly DecodedRecord[], cluster: number): 
 }
 
 /**
- * Skips the entries that the state has. Rejects with a HalfAppliedError if a command breaks apply(): the state must then
- * be restored, and the machine skips that command the next time.
+ * Applies the journal's entries to the state machine. Skips the entries that the state has. Rejects with a HalfAppliedError
+ * if a command breaks apply(): the state must then be restored, and the machine skips that command the next time.
  */
 export async function replay(
   entries: readonly Entry[],

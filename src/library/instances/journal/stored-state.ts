@@ -44,8 +44,9 @@ export type ReadCheckpoint = (
 ) => Promise<Checkpoint | null>;
 
 /**
- * Keeps the checkpoint's image only if the store has more than `ownIndex`. The journal is read first: a checkpoint is saved
- * before the records that follow it, and before those that it covers are pruned, so no race can leave a gap.
+ * Reads the checkpoint and the journal from the store. Keeps the checkpoint's image only if the store has more than
+ * `ownIndex`. The journal is read first: a checkpoint is saved before the records that follow it, and before those that it
+ * covers are pruned, so no race can leave a gap.
  */
 export async function loadState(
   journal: Pick<JournalStore, 'all'>,
@@ -90,7 +91,10 @@ export interface RestoreHost extends ReplayHost {
   discarding(): void;
 }
 
-/** The leader that wrote the journal has ended, perhaps within a command whose outcome is not recorded. */
+/**
+ * Names the commands at the journal's end that may have caused a crash. The leader that wrote the journal has ended, perhaps
+ * within a command whose outcome is not recorded.
+ */
 export function nameSuspects(
   { checkpoint, entries, outcomes, info }: StoredState,
   machine: KeptState,

@@ -28,7 +28,10 @@ export interface LeaseTimes {
   readonly gapMs: number;
 }
 
-/** A takeover loses nothing, so it waits only until the holder's permission to read has expired. */
+/**
+ * The intervals and timeouts that follow from a lease's duration. A takeover loses nothing, so it waits only until the
+ * holder's permission to read has expired.
+ */
 export function leaseTimes(durationMs: number): LeaseTimes {
   return {
     durationMs,
@@ -108,7 +111,10 @@ export type LeaseRole =
       readonly leavesJournal?: boolean;
     };
 
-/** Sent as JSON between the instances of one cluster: the field names must not change. */
+/**
+ * A question about the lease, or its answer. It is sent as JSON between the instances of one cluster, so the field names
+ * must not change.
+ */
 export type LeaseMessage =
   { readonly kind: 'leaseQuestion'; readonly askedAt: number } | LeaseAnswer;
 
@@ -165,5 +171,8 @@ export interface LeaseWait {
   readonly detail: string;
 }
 
-/** `unknown`: the instance has not yet learned that its cluster has held the lease. */
+/**
+ * Whether the lease of this instance's cluster was renewed recently. `unknown`: the instance has not yet learned that its
+ * cluster has held the lease.
+ */
 export type LeaseStanding = 'fresh' | 'stale' | 'unknown';

@@ -22,7 +22,7 @@ export const TTL_WINDOW_RENEWALS = 15;
 /** As a fraction of the duration: a holder without a journal may leave this much time between its renewals. */
 const SLOW_RENEWAL = 0.3;
 
-/** Null if the instance has to wait, or has nothing to write. */
+/** The lease record that this instance should write next. Null if the instance has to wait, or has nothing to write. */
 export function nextRecord(
   state: LeaseState,
   settings: LeaseSettings,

@@ -66,7 +66,7 @@ export function encodeLease(record: LeaseRecord): string {
   return JSON.stringify({ version: VERSION, ...record });
 }
 
-/** Throws for the record of a newer release. */
+/** Parses a lease record. Throws for the record of a newer release. */
 export function decodeLease(text: string): LeaseRecord | 'damaged' {
   const { version, ...fields } = parseObject(text);
   if (typeof version === 'number' && version > VERSION)

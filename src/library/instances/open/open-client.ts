@@ -15,7 +15,7 @@ import { Discovery } from '../peers/discovery.ts';
 import { PeerPort } from '../peers/peer-port.ts';
 import { HEARTBEATS_PER_ELECTION } from './open-instance.ts';
 
-/** Resolves without waiting for a cluster. */
+/** Opens a client of a cluster of instances. Resolves without waiting for a cluster. */
 export async function openClient<M extends AnyStateMachine>(
   { backups: _, ...options }: InstanceOptions<M>,
   surroundings: Surroundings,

@@ -18,11 +18,17 @@ import { Discovery } from '../peers/discovery.ts';
 const LOG = { snapshotCount: 5000, trailingEntries: 1000 };
 const EXTERNAL_DISCOVERY_DEFAULTS = { foundersMin: 3, lostAfterMs: 30_000, quietMs: 2000 };
 const SELF_REGISTRATION_DEFAULTS = { foundersMin: 1, lostAfterMs: 5000, quietMs: 200 };
-/** Fewer heartbeats than between named nodes, because they cost every instance, even an idle one. */
+/**
+ * The heartbeats in one election timeout. They are fewer than between named nodes, because they cost every instance, even an
+ * idle one.
+ */
 export const HEARTBEATS_PER_ELECTION = 4;
 const HAND_OVER_MS = 20_000;
 
-/** @param places Candidate addresses; the instance listens on the first free one. */
+/**
+ * Opens a node as one of several interchangeable instances.
+ * @param places Candidate addresses; the instance listens on the first free one.
+ */
 export async function openInstance<M extends AnyStateMachine>(
   { addressWait, ...options }: InstanceOptions<M> & Pick<InstanceParts, 'addressWait'>,
   places: readonly string[],

@@ -92,7 +92,10 @@ export function hostedPlatform(env: Readonly<Record<string, string | undefined>>
   return Object.entries(PLATFORMS).find(([variable]) => env[variable])?.[1] ?? null;
 }
 
-/** Any other NODE_ENV is a deployment: `staging`, and none at all, as on a plain virtual machine. */
+/**
+ * Whether NODE_ENV begins with `dev`, `test` or `local`. Any other NODE_ENV is a deployment: `staging`, and none at all, as
+ * on a plain virtual machine.
+ */
 export function isDevelopment(env: Readonly<Record<string, string | undefined>>): boolean {
   return /^(dev|test|local)/i.test(plainValue(env['NODE_ENV'] ?? ''));
 }
@@ -115,7 +118,10 @@ export function forgetsUnasked(
   return !(isChosen ?? (isDevelopment(env) && hostedPlatform(env) === null));
 }
 
-/** @param what The state that would be lost, such as `a map`. */
+/**
+ * The error for state that a node with neither a store nor a disk would lose.
+ * @param what The state that would be lost, such as `a map`.
+ */
 export function forgottenStateError(what: string): Error {
   return invalid(
     `${what} would be lost when the last process stops, because this node has neither a store nor a disk. Set KONTIKI_STORE to a postgres:// URL or a directory that all replicas share (with createNode(): the option \`checkpoint\`). Beside running processes without peers, also set KONTIKI_PEERS to the directory that they have logged. To accept the loss, as in development, set KONTIKI_IN_MEMORY=true. See docs/guide/join.md#in-production`,

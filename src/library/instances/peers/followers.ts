@@ -10,7 +10,7 @@ import type { Follower } from '../core/io.ts';
 const SILENT_TICKS_MAX = 10;
 
 /**
- * Null while a membership change is in progress.
+ * The leader's view of its followers. Null while a membership change is in progress.
  * @param guests For each guest, the time since its last heartbeat.
  */
 export function followersOf(

@@ -61,7 +61,10 @@ export function withStatus(keeper: Doorkeeper, exchange: StatusExchange): Doorke
   };
 }
 
-/** A certificate vouches for the id and the address in the handshake, so the status has to name the same. */
+/**
+ * Parses and records the status in a peer's handshake; null if it is invalid. A certificate vouches for the id and the
+ * address in the handshake, so the status has to name the same.
+ */
 export function receiveStatus(
   exchange: StatusExchange,
   peer: number,

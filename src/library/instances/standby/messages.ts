@@ -6,7 +6,7 @@ import type { LogIndex, NodeId, Term } from '../../../core/engine/raft/types.ts'
 import { ByteReader, ByteWriter } from '../../../core/engine/wire/bytes.ts';
 import type { Request } from '../calls/requests.ts';
 
-/** Whichever instance leads takes these, so a call outlasts a takeover. */
+/** The mailbox for the standbys' calls. Whichever instance leads takes them, so a call outlasts a takeover. */
 export const CALLS_MAILBOX = 'calls';
 
 /** The version that a client sends. It applies no commands, so it must hold none back. */
@@ -75,7 +75,10 @@ export function encodeMessage({ header, data }: Message<CallsHeader | AnswersHea
   return writer.view();
 }
 
-/** Null for a message that is cut short or is none of these. Its caller then gets a timeout. */
+/**
+ * Decodes a message with calls or answers. Null for a message that is cut short or is none of these. Its caller then gets a
+ * timeout.
+ */
 export function decodeMessage<Header extends CallsHeader | AnswersHeader>(
   bytes: Uint8Array,
 ): Message<Header> | null {

@@ -39,7 +39,7 @@ const BUSY_MS = 300;
 const ACTIVE_MS = 5000;
 /** Two reads of one standby within this time are more than its heartbeats. */
 const HEARTBEAT_GAP_MS = 1000;
-/** A standby makes a call every two seconds. */
+/** The time without a call after which a standby is forgotten. A standby makes a call every two seconds. */
 export const FORGET_MS = 6000;
 /** A call is dropped this long after its timeout. The margin covers clocks that differ. */
 const EXPIRY_MARGIN_MS = 60_000;

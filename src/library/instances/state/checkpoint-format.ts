@@ -43,7 +43,10 @@ export async function readCheckpoint(
   }
 }
 
-/** A backup has neither a generation nor a format version, and can serve as the first checkpoint. */
+/**
+ * Describes a checkpoint by its header. A backup has neither a generation nor a format version, and can serve as the first
+ * checkpoint.
+ */
 export function infoOf(header: BackupHeader): CheckpointInfo {
   const { index, token, time, generation = 0, formats = FORMATS_OF_BACKUP } = header;
   if (formats > WIRE_VERSION)

@@ -12,7 +12,7 @@ export interface CatalogBackup extends StoredBackup, ScheduleStamp {
   readonly log?: ChainLink;
 }
 
-/** The backups come oldest first. */
+/** Decides which backups are removed. Its methods get them oldest first. */
 export interface RetentionPolicy {
   /** Whether nothing may be removed, not even from a full volume. */
   isHeld(backups: readonly CatalogBackup[]): Promise<boolean>;
@@ -64,7 +64,10 @@ export interface Catalog extends LineageRecords {
 /** A failed request to a bucket. Unlike the error of a user's store, its message has no secret. */
 export class BucketError extends Error {}
 
-/** By a store's load(): a wrapper that replaces it, for example to decrypt, must not be bypassed. */
+/**
+ * The catalog of each backup store, keyed by the store's load(): a wrapper that replaces that, for example to decrypt, must
+ * not be bypassed.
+ */
 export const CATALOGS = new WeakMap<BackupStore['load'], Catalog>();
 
 /** The name of a backup in a user's store. */

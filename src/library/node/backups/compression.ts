@@ -16,7 +16,7 @@ export function compress(bytes: Uint8Array): Promise<Uint8Array> {
   return pass(bytes, new CompressionStream('deflate'), Number.POSITIVE_INFINITY);
 }
 
-/** Rejects for invalid input, and for a result above `bytesMax`. */
+/** Decompresses bytes in the deflate format. Rejects for invalid input, and for a result above `bytesMax`. */
 export function decompress(bytes: Uint8Array, bytesMax: number): Promise<Uint8Array> {
   return pass(bytes, new DecompressionStream('deflate'), bytesMax);
 }

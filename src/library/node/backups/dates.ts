@@ -4,7 +4,7 @@
 import type { StoredBackup } from '../../../core/members/start/choose-backup.ts';
 import { SKEW_MS_MAX } from '../../../core/replica/backup-policy.ts';
 
-/** Takes dates in the order of their events. */
+/** Decides which dates can be trusted. It takes them in the order of their events. */
 export class DateCheck {
   /** The latest trusted date. */
   latest: number;

@@ -29,7 +29,7 @@ export interface ScheduleStamp {
   readonly isTimed?: true;
 }
 
-/** The property names are stored. */
+/** The header of a backup or checkpoint. The property names are stored. */
 export interface BackupHeader extends ScheduleStamp {
   readonly cluster: number;
   readonly index: LogIndex;
@@ -61,7 +61,7 @@ const COMPRESSED_SINCE = encoder.encode('0.9.0'.padEnd(RELEASE_BYTES));
 const EXPANDED_BYTES_MAX = 1024 * 1024;
 const BLOCK_BYTES_MAX = 64 * 1024;
 const WORD_BYTES = 4;
-/** The header ends within this many bytes. */
+/** The most bytes of a backup that must be read to get its header. */
 export const HEADER_BYTES_MAX: number =
   MAGIC.length + 1 + RELEASE_BYTES + BLOCK_BYTES_MAX + 2 * WORD_BYTES;
 /** The last millisecond of the year 2200. Later times would give log indexes that are no safe integers. */
@@ -70,6 +70,7 @@ const HAS_JOURNAL =
   'this file has a journal, so it can be restored only as the checkpoint of replicas without disks: docs/guide/stores.md';
 
 /**
+ * Yields the bytes of an uncompressed backup.
  * @param image Chunks of at most 64 KiB.
  * @param journal Continues the image. Only in a checkpoint that is set aside, from cluster format 9 on.
  */
@@ -81,7 +82,7 @@ export function writeBackup(
   return writeBlocks(Uint8Array.of(...MAGIC, PLAIN), header, image, journal);
 }
 
-/** For a SQLite database, from cluster format 10 on. */
+/** Yields the bytes of a compressed backup, which a SQLite database gets from cluster format 10 on. */
 export function writeCompressedBackup(
   header: BackupHeader,
   image: AsyncIterable<Uint8Array>,

@@ -97,7 +97,7 @@ const OPTIONS = [
   'rehearsal',
 ];
 
-/** Throws INVALID_OPTION. The cron expression is checked by dueTimes(). */
+/** Throws INVALID_OPTION for invalid backup settings. The cron expression is checked by dueTimes(). */
 export function checkBackupSettings(settings: BackupSettings): void {
   if (typeof settings !== 'object' || settings === null)
     throw wrongValue('backups', settings, 'an object: { store: backupDirectory(path), everyMs }');
@@ -132,7 +132,10 @@ export function checkBackupSettings(settings: BackupSettings): void {
     throw wrongValue('backups.rehearsal', rehearsal, 'true or false');
 }
 
-/** The jobs of a rehearsal would repeat what production has done since the backup, such as sending mail. */
+/**
+ * Whether a node runs jobs, which by default it does except in a rehearsal. The jobs of a rehearsal would repeat what
+ * production has done since the backup, such as sending mail.
+ */
 export function runsJobs(options: {
   readonly runJobs?: boolean | undefined;
   readonly backups?: BackupSettings | undefined;
@@ -140,7 +143,7 @@ export function runsJobs(options: {
   return options.runJobs ?? options.backups?.rehearsal !== true;
 }
 
-/** Null without timed backups. Throws INVALID_OPTION for an invalid cron expression or time zone. */
+/** The schedule of the backups. Null without timed backups. Throws INVALID_OPTION for an invalid cron expression or time zone. */
 export function dueTimes(
   { everyMs, cron, timeZone = 'UTC' }: BackupSettings,
   createCalendar: CreateCalendar,

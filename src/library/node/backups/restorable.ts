@@ -204,7 +204,7 @@ export function missingText(date: number): string {
   return `the backup of ${new Date(date).toISOString()} is missing`;
 }
 
-/** The segment must continue `found`. */
+/** Extends `found` by a segment, which must continue it. */
 export function withSegment(found: Restorable, segment: Segment): Restorable {
   return {
     ...found,

@@ -47,7 +47,10 @@ export function lengthOfPeriods(keep: number, times: BackupTimes, now: number): 
   return Number.isSafeInteger(ms) ? ms : Number.MAX_SAFE_INTEGER;
 }
 
-/** B11: nothing is removed while the cluster has another history that the operator has not decided against, or ignores its own. */
+/**
+ * Whether the cluster has another history that the operator has not decided against, or ignores its own. Nothing is removed
+ * then (rule B11).
+ */
 export function hasOpenFork({ own, ignored, backups, records }: RetentionFacts): boolean {
   const isRival = (one: CatalogBackup) =>
     one.cluster === own.cluster && one.history !== own.history && !ignored.includes(historyOf(one));
@@ -91,7 +94,7 @@ function hasEnded(
   );
 }
 
-/** B10: the newest `keep` backups never expire, however old they are. */
+/** The backups that have expired. The newest `keep` never do, however old they are (rule B10). */
 export function expiredBackups(
   facts: RetentionFacts,
   replaced: readonly ReplacedCluster[],

@@ -4,7 +4,7 @@ import { onAbort } from '../../../core/base/abort.ts';
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 
-/** For work that the caller can abort: the longest delay of a timer. */
+/** The time limit for work that the caller can abort: the longest delay of a timer. */
 export const NO_LIMIT_MS: number = 2 ** 31 - 1;
 
 /** One operation on the store, of one or more steps. Call end() afterwards. */

@@ -61,7 +61,7 @@ const TIMING = { heartbeatMs: 30, electionMs: 150, compareMs: 500 };
 const NODES_MAX = 9;
 const RETRY_MS = 10;
 
-/** Without a state machine: for locks, elections and maps alone. */
+/** Starts a development cluster without a state machine, for locks, elections and maps alone. */
 export function devCluster(
   size: number,
   options?: WithoutMachine<DevClusterOptions<NoMachine>>,

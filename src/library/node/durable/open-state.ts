@@ -17,7 +17,7 @@ export interface OpenedState {
   onFailure(error: KontikiError): void;
 }
 
-/** Closes the machine again if its records are unusable. */
+/** Opens a durable state machine, and closes it again if its records are unusable. */
 export async function openState(
   machine: DurableStateMachine<never, unknown>,
   directory: string | null,

@@ -230,7 +230,7 @@ export function keyedData(data: Uint8Array, key: string): Uint8Array {
   });
 }
 
-/** An invalid trace is left out: tracing must not make a command fail. */
+/** Adds a trace context to a command's data. An invalid trace is left out: tracing must not make a command fail. */
 export function tracedData(data: Uint8Array, trace: TraceContext | undefined): Uint8Array {
   if (!trace) return data;
   const { traceparent = '', tracestate = '' } = trace;

@@ -75,14 +75,17 @@ export function isKnownKind(kind: string): boolean {
   return Object.hasOwn(TRAITS, kind);
 }
 
-/** A verb of a newer release is left to its table, which refuses it. */
+/** The traits of an internal command. A verb of a newer release is left to its table, which refuses it. */
 export function traitsOf(command: InternalCommand): Traits {
   if (command.kind === 'lock') return TRAITS.lock[command.order.do] ?? SHARED;
   if (command.kind === 'schedule') return TRAITS.schedule[command.order.do] ?? SHARED;
   return TRAITS[command.kind];
 }
 
-/** Locks, the runs of jobs and the records of backups go on in a service that gets no requests. */
+/**
+ * Whether an internal command is a write by the application. Locks, the runs of jobs and the records of backups go on in a
+ * service that gets no requests.
+ */
 export function isUsersWrite(command: InternalCommand): boolean {
   if (command.kind === 'map') return command.order.map !== LAST_BACKUP.map;
   return command.kind === 'schedule' && USERS_SCHEDULE_VERBS.includes(command.order.do);

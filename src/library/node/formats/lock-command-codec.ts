@@ -17,7 +17,7 @@ const CLAIM = 0;
 const RELEASE = 1;
 const RENEW_MANY = 2;
 
-/** Returns false, and writes nothing, if the command has no binary form. */
+/** Writes a lock command in its binary form. Returns false, and writes nothing, if the command has no binary form. */
 export function writeLockCommand(writer: ByteWriter, command: LockCommand): boolean {
   switch (command.do) {
     case 'claim': {
@@ -47,7 +47,7 @@ export function writeLockCommand(writer: ByteWriter, command: LockCommand): bool
   }
 }
 
-/** Returns null for a command of a later release. */
+/** Reads a lock command in its binary form. Returns null for a command of a later release. */
 export function readLockCommand(reader: ByteReader): LockCommand | null {
   switch (reader.u8()) {
     case CLAIM:

@@ -5,7 +5,10 @@ import type { LogIndex } from '../../../core/engine/raft/types.ts';
 
 const REFUSALS_KEPT = 8192;
 
-/** apply() has accepted all commands above `after`, up to `upTo`, except those in `refused`. */
+/**
+ * The outcomes of a range of commands. apply() has accepted all commands above `after`, up to `upTo`, except those in
+ * `refused`.
+ */
 export interface Outcomes {
   readonly after: LogIndex;
   readonly upTo: LogIndex;

@@ -344,5 +344,5 @@ export function isPromise(result: unknown): result is PromiseLike<unknown> {
   }
 }
 
-/** The machine's replies are bytes already. */
+/** The codec for replies, which passes them through because the machine's replies are bytes already. */
 export const REPLIES: ReplyCodec = { encode: reply => reply as Uint8Array, decode: bytes => bytes };

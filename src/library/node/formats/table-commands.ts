@@ -65,7 +65,10 @@ export interface Step {
   readonly commands: readonly string[];
 }
 
-/** In ascending order. Null for a state machine that does not list its types, and empty for a node without one. */
+/**
+ * The command types of a node, in ascending order. Null for a state machine that does not list its types, and empty for a
+ * node without one.
+ */
 export type TypeList = readonly string[] | null;
 
 export type TypesCommand =

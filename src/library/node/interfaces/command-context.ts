@@ -26,7 +26,10 @@ export interface StampedContext extends ApplyContext {
   readonly isDirect?: true;
 }
 
-/** Avoids spreads and getters, each of which costs V8 as much as a simple command. */
+/**
+ * Creates a command's context, with its time and random numbers. It avoids spreads and getters, each of which costs V8 as
+ * much as a simple command.
+ */
 export function commandContext({ index, term, trace, stamp }: StampedContext): CommandContext {
   const random =
     stamp?.extraSeed === undefined

@@ -11,7 +11,7 @@ const IS_DURABLE = Symbol.for('kontiki.isDurable');
 /** @internal The method by which a machine gets the node's function for warnings. */
 export const WARN_WITH: unique symbol = Symbol.for('kontiki.warnWith');
 
-/** @internal */
+/** @internal A state machine that can take the node's function for warnings. */
 export interface WarningMachine {
   [WARN_WITH]?(warn: (text: string) => void): void;
 }

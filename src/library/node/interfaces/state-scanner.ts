@@ -20,7 +20,7 @@ export interface StateScanner {
 
 const float = new DataView(new ArrayBuffer(8));
 
-/** Each step is a bijection, so a single changed word always changes the hash. */
+/** Adds a 32-bit word to a hash. Each step is a bijection, so a single changed word always changes the hash. */
 export function mix(hash: number, word: number): number {
   const product = Math.imul(hash ^ word, 0x9e3779b1);
   return ((product ^ (product >>> 15)) + 0x7f4a7c15) | 0;

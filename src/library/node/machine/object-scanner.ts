@@ -5,7 +5,7 @@ import { STATE_DEPTH_MAX, withAssignedPrototype } from '../../../core/base/json-
 import type { Slice } from '../formats/table-commands.ts';
 import { costOf, mix, mixValue, NO_SLICE } from '../interfaces/state-scanner.ts';
 
-/** Hashing blocks the event loop, so a larger state is not compared. */
+/** The most values in a state that is compared. Hashing blocks the event loop, so a larger state is not compared. */
 export const STATE_VALUES_MAX = 500_000;
 /** A state with more fields is a dictionary, whose keys may be users' data. */
 const NAMED_FIELDS_MAX = 32;

@@ -6,7 +6,7 @@ import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { ApplicationFacts } from '../../../shared/health/application.ts';
 import type { Definition } from './metrics.ts';
 
-/** Since the start of this process. */
+/** The counts of an application's requests, starts and failures since the start of this process. */
 export interface ApplicationTotals extends RequestCounts {
   /** The requests that are held now. */
   readonly waiting: number;

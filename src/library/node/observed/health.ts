@@ -24,8 +24,9 @@ export interface Health {
 }
 
 /**
- * These two properties are computed when they are read, and are not enumerable: a probe does not pay for them, and a
- * route that publishes health() does not reveal the errors of jobs.
+ * A node's health, with the verdict and the problems of the whole cluster. These two properties are computed when they are
+ * read, and are not enumerable: a probe does not pay for them, and a route that publishes health() does not reveal the
+ * errors of jobs.
  */
 export interface HealthWithVerdict extends Health {
   /** The health of the whole cluster, as the console and `kontiki status` show it. */

@@ -5,7 +5,10 @@ import { LeaseCell } from '../../../core/engine/driver/leases/lease-cell.ts';
 import type { LeaseForm } from '../../../core/engine/driver/leases/read-leases.ts';
 import { describeMachine } from '../interfaces/description.ts';
 
-/** Undefined unless the machine is a sqliteDatabase(). That of `kontiki run` has one writer, and reads through no driver. */
+/**
+ * The form of read leases for these options. Undefined unless the machine is a sqliteDatabase(). That of `kontiki run` has
+ * one writer, and reads through no driver.
+ */
 export function leaseFormOf(options: {
   readonly machine: object;
   readonly leaseReads?: boolean;

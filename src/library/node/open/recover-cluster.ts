@@ -86,7 +86,7 @@ export interface NodeRecovery {
 /** Listing a bucket takes a request for each backup. */
 const STORE_WAIT_MS = 15_000;
 
-/** See recoverCluster() in entry/. */
+/** Implements recoverCluster() of entry/ for the options of createNode(). */
 export async function recoverNode(
   options: RecoverOptions,
   accept: AcceptLoss,
@@ -102,7 +102,10 @@ export function hasNodeFiles(dataDir: string): boolean {
   );
 }
 
-/** @param backups The setting with which the operator has named the backups. */
+/**
+ * Describes the possible data loss of a recovery, in the library's words.
+ * @param backups The setting with which the operator has named the backups.
+ */
 export function describeNodeLoss(loss: NamedLoss, backups: string): string {
   return lossReport(loss, {
     effects: 'Locks that are held would expire, and no fencing token would be used twice.',

@@ -27,7 +27,10 @@ export interface PartInputs extends NodeBasics {
   readonly replica: NodeReplica;
 }
 
-/** Parts begin and get events in the order of the node's list, and stop in the reverse order. */
+/**
+ * One part of a node, with its own timers and event handlers. Parts begin and get events in the order of the node's list,
+ * and stop in the reverse order.
+ */
 export interface NodePart extends Partial<Omit<ReplicaEvents, 'stopped'>> {
   /** Starts the timers. It is not called on a node that has failed during its start, because nothing would stop them. */
   begin?(): void;
@@ -37,7 +40,10 @@ export interface NodePart extends Partial<Omit<ReplicaEvents, 'stopped'>> {
   kill?(): void;
 }
 
-/** @param parts May be filled after the replica has been created. */
+/**
+ * The replica's event handlers, which pass each event to all parts.
+ * @param parts May be filled after the replica has been created.
+ */
 export function eventsFor(
   parts: readonly NodePart[],
   stopped: ReplicaEvents['stopped'],

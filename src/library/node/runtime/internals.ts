@@ -9,7 +9,10 @@ import type { Writer } from '../transactions/writer.ts';
 import type { AssembledNode } from './assemble.ts';
 import { scaleDown } from './scale-down.ts';
 
-/** Not a stable interface. The node may come from another copy of the package, so its members have plain names. */
+/**
+ * The parts of a node that the package's other entry points use. It is not a stable interface. The node may come from
+ * another copy of the package, so its members have plain names.
+ */
 export interface NodeInternals {
   readonly inspector: Inspector;
   readonly applicationPort: ApplicationPort;

@@ -7,7 +7,10 @@ import type { NodeId } from '../../../core/engine/raft/types.ts';
 import { nextStep } from '../../../core/members/scale-down-plan.ts';
 import type { DeclaredMembership, NodeReplica } from '../../../core/replica/replica.ts';
 
-/** Resolves to the names of the removed members. The caller must have caught up. */
+/**
+ * Scales the cluster down to the members in `keep`. Resolves to the names of the removed members. The caller must have
+ * caught up.
+ */
 export async function scaleDown(replica: NodeReplica, keep: readonly string[]): Promise<string[]> {
   const { declared, members } = replica.membership;
   if (declared === undefined)

@@ -5,7 +5,7 @@ import { jsonCodec } from '../../../core/base/json-codec.ts';
 import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { TypeList, TypesCommand } from '../formats/table-commands.ts';
 
-/** Immutable. */
+/** An immutable table of the command types that each node knows. */
 export class CommandTypes {
   readonly #byNode: ReadonlyMap<NodeId, TypeList>;
   /** For each type that some node lists, the nodes that lack it. */

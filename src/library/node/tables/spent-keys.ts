@@ -8,7 +8,10 @@ const RUN_LENGTH_MAX = 65_536;
 /** A run expires with its newest key, so its oldest one is kept this much longer. */
 const RUN_SPAN_MS = 3_600_000;
 
-/** A stored format. The times are readings of the key table's clock, and each fingerprint has eight bytes, little-endian. */
+/**
+ * The stored form of a run of spent keys. The times are readings of the key table's clock, and each fingerprint has eight
+ * bytes, little-endian.
+ */
 export interface StoredRun {
   readonly from: number;
   readonly until: number;

@@ -7,7 +7,7 @@ import type { Versioned } from '../interfaces/state-machine.ts';
 
 export const STATE_VERSION = 'state-version';
 
-/** The property names are a stored format. */
+/** A snapshot's record of the version that wrote it. The property names are a stored format. */
 export interface StateVersion {
   /** The writer's `commandVersion`. */
   readonly version: number;
@@ -28,7 +28,7 @@ export interface NewerState {
 
 type Declaration = Pick<Versioned<never>, 'commandVersion' | 'snapshotReadableFrom'>;
 
-/** Returns null if the snapshot needs no record. */
+/** Encodes the version record of a snapshot. Returns null if the snapshot needs no record. */
 export function encodeStateVersion(
   { commandVersion: version = 1, snapshotReadableFrom: readableFrom }: Declaration,
   newer: NewerState | null,

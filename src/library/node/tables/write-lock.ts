@@ -8,10 +8,10 @@ import type { AbsentPeers } from '../../../core/engine/driver/driver-types.ts';
 import { unreachable } from '../../../core/engine/raft/assert.ts';
 import type { NodeId } from '../../../core/engine/raft/types.ts';
 
-/** A stored format. `process` is random, so that a restarted node does not inherit the lock. */
+/** The id of a writer, in a stored format. `process` is random, so that a restarted node does not inherit the lock. */
 export type WriterId = readonly [node: NodeId, process: number];
 
-/** A stored format. */
+/** The replicated state of the write lock, in a stored format. */
 export interface WriteLock {
   /** Rises with each grant and each commit. */
   readonly version: number;
@@ -25,12 +25,12 @@ export interface WriteLock {
 }
 
 /**
- * After a commit, `keep` continues a batch, `queue` has more transactions but lets the waiters go first, and `pass` has
- * none. `free`, from cluster format 9 on, has none and keeps no idle lock.
+ * A writer's intention for the lock after a commit. `keep` continues a batch, `queue` has more transactions but lets the
+ * waiters go first, and `pass` has none. `free`, from cluster format 9 on, has none and keeps no idle lock.
  */
 export type AfterCommit = 'keep' | 'queue' | 'pass' | 'free';
 
-/** A stored format. `base` and `expired` are versions. */
+/** A command of the write lock, in a stored format. `base` and `expired` are versions. */
 export type LockCommand = { readonly writer: WriterId } & (
   | { readonly do: 'acquire'; readonly expired?: number }
   | {
@@ -60,7 +60,7 @@ export function mayCommit(
   return takes && lock.holder === null ? lock.version === base : holds(lock, writer, base);
 }
 
-/** Returns null if the command changes nothing. */
+/** The write lock after a command, or null if the command changes nothing. */
 export function stepLock(lock: WriteLock, command: LockCommand): WriteLock | null {
   const { writer } = command;
   const others = lock.waiting.filter(([node]) => node !== writer[0]);
@@ -153,7 +153,7 @@ export interface WriterFacts {
   readonly isHolderRemoved?: boolean;
 }
 
-/** `wait` needs a timer, and `none` does not. */
+/** A writer's next action. `wait` needs a timer, and `none` does not. */
 export type WriterAction = 'run' | 'acquire' | 'takeOver' | 'release' | 'wait' | 'none';
 
 export function nextAction(facts: WriterFacts): WriterAction {

@@ -6,7 +6,10 @@ import type { NodeCalls, RestoreCalls } from './calls.ts';
 import type { RpcChannel } from './rpc.ts';
 import { readRemoteStream, type SnapshotStreams, type StreamCalls } from './snapshot-stream.ts';
 
-/** @param stopped Aborted when the node has stopped. */
+/**
+ * Answers the calls of the replica's thread to the backup location.
+ * @param stopped Aborted when the node has stopped.
+ */
 export function serveBackupLocation(
   source: BackupLocation,
   streams: SnapshotStreams,

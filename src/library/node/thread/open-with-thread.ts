@@ -24,7 +24,10 @@ import { DurableMachineServer } from './durable-machine-server.ts';
 import { MachineServer } from './machine-server.ts';
 import { ReplicaProxy } from './replica-proxy.ts';
 
-/** @param startThread Starts a thread with a ReplicaOpener, which has the storage and the transport of `options`. */
+/**
+ * Opens a node whose replica runs in another thread.
+ * @param startThread Starts a thread with a ReplicaOpener, which has the storage and the transport of `options`.
+ */
 export async function openWithThread<M extends AnyStateMachine>(
   options: OpenOptions<M>,
   surroundings: Surroundings,

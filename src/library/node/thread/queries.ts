@@ -43,7 +43,7 @@ export function querySender(
   };
 }
 
-/** The receiving side. `queries` is undefined until the replica exists. */
+/** Answers a synchronous query from the other thread. `queries` is undefined until the replica exists. */
 export function answerTo([number, name, args]: Question, queries: SyncQueries | undefined): Answer {
   const query = queries?.[name] as ((...args: unknown[]) => unknown) | undefined;
   return [number, query?.(...args)];

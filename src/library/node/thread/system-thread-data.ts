@@ -38,7 +38,7 @@ export interface ThreadWarning {
 const { bigint: nanoseconds } = process.hrtime;
 const { now: wall } = Date;
 
-/** Uses hrtime, because performance.now() has a different origin in each thread. */
+/** The system's clocks for both threads. They use hrtime, because performance.now() has a different origin in each thread. */
 export const sharedClocks: SharedClocks = {
   now: () => Number(nanoseconds()) / 1e6,
   wall,

@@ -48,7 +48,10 @@ interface Script {
   readonly code?: string;
 }
 
-/** @param file The worker's script. Default: the one in the package. */
+/**
+ * Opens a node whose replica runs in a worker thread.
+ * @param file The worker's script. Default: the one in the package.
+ */
 export async function openNodeInThread<M extends AnyStateMachine>(
   options: OpenOptions<M>,
   surroundings: Surroundings,

@@ -19,7 +19,7 @@ export const HOLD_MS = 5000;
 /** The default hold of a migration, the limit of an extended hold, and the least that a slow statement gets for its retry. */
 export const LONG_HOLD_MS = 60_000;
 export const HOLD_MS_MAX = 600_000;
-/** Statements that have taken this long may be the reason why their node has lost the lock. */
+/** The duration from which statements count as slow, and may be the reason why their node has lost the lock. */
 export const SLOW_MS = 500;
 const RESULT_BYTES_MAX = 1024 * 1024;
 

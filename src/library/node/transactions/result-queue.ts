@@ -20,7 +20,10 @@ const WAITING_MAX = 100_000;
  */
 const LATE_MS = 1000;
 const GROWTH_MAX = 1000;
-/** Local reads resolve at once, so a loop over them would keep the node from its timers and messages. */
+/**
+ * The time for which one task may go on with local reads. Local reads resolve at once, so a loop over them would keep the
+ * node from its timers and messages.
+ */
 export const TASK_MS_MAX = 20;
 /** The same limit for reads under a lease as a count, because the clock of a test may stand still within a task. */
 const TASK_READS_MAX = 100;

@@ -9,12 +9,15 @@ export interface Task {
 
 let current: Task | null = null;
 
-/** Null unless inOwnTask() has started the running task. */
+/** The running task, or null unless inOwnTask() has started it. */
 export function currentTask(): Task | null {
   return current;
 }
 
-/** @param ended Called after the promise reactions that follow from `run`. */
+/**
+ * Calls `run` in a new task of the event loop.
+ * @param ended Called after the promise reactions that follow from `run`.
+ */
 export function inOwnTask(clock: Clock, run: (task: Task) => void, ended?: () => void): void {
   schedule(clock, () => run((current = { beganAt: clock.now() })));
   schedule(clock, () => {

@@ -35,7 +35,7 @@ export function timeoutError(wait: Wait, timeoutMs: number): KontikiError {
   return new KontikiError('LOCK_HELD', 'not-applied', text);
 }
 
-/** The lock must have a holder. */
+/** Explains why a transaction waits for the write lock. The lock must have a holder. */
 export function describeWait({ lock: { holder, holdMs }, batches, waiting, nameOf }: Wait): string {
   if (holdMs === 0 && batches >= OVERLOAD_BATCHES)
     return `The database is overloaded: transactions arrive faster than they run, and ${waiting} wait on this node.`;

@@ -10,7 +10,7 @@ const CONSTRAINTS =
     ' ',
   );
 
-/** For example SQLITE_CONSTRAINT for 19, and SQLITE_CONSTRAINT_UNIQUE for 2067. */
+/** The name of a SQLite error code, such as SQLITE_CONSTRAINT for 19, and SQLITE_CONSTRAINT_UNIQUE for 2067. */
 export function nameOfCode(errcode: number): string {
   const primary = PRIMARY[errcode & 0xff] ?? 'ERROR';
   const detail = primary === 'CONSTRAINT' && CONSTRAINTS[(errcode >> 8) - 1];

@@ -14,7 +14,10 @@ import { type ReportLimits, withinLimits } from './report-limits.ts';
 const TURN_MS = 20;
 const PROCESS_ENDED: ReadonlySet<string> = new Set(['STOPPED', 'TIMEOUT', 'ABORTED']);
 
-/** If `remote` is set, all rows are read in that child process, and `local` only supplies the schema. */
+/**
+ * The snapshots of a read transaction. If `remote` is set, all rows are read in that child process, and `local` only
+ * supplies the schema.
+ */
 export interface Snapshots {
   readonly local: ReadSnapshot;
   readonly remote: { readonly snapshot: ProcessSnapshot; readonly limits: ReportLimits } | null;

@@ -16,7 +16,7 @@ import { requestScopeOf } from './with-request.ts';
 /** The read that opens the snapshot of a transaction. */
 export const BEGIN: Pick<Query, 'sql'> = { sql: 'BEGIN' };
 
-/** If `options` are given, the read bypasses the request scope and the queue of results. */
+/** Runs a read on a node's database. If `options` are given, the read bypasses the request scope and the queue of results. */
 export async function read<T>(
   source: SqlNode,
   { sql }: Pick<Query, 'sql'>,

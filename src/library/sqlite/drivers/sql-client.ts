@@ -48,7 +48,7 @@ export function nodeOf<M extends AnyStateMachine>(source: SqlNode<M>): KontikiNo
   return 'pickNode' in source ? source.pickNode() : source;
 }
 
-/** Has no effect on a devCluster() whose nodes have all stopped. */
+/** Logs a warning on the source's node. It has no effect on a devCluster() whose nodes have all stopped. */
 export function warnOn(source: SqlNode, text: string): void {
   ('pickNode' in source ? source.nodes[0] : source)?.inspector.warn(text);
 }

@@ -72,7 +72,7 @@ export function currentRequest(): object | undefined {
   return current.getStore();
 }
 
-/** Undefined unless the running request has that option. */
+/** The running request's option for a deferred BEGIN; undefined if it has none. */
 export function deferredBeginOfRequest(): boolean | undefined {
   const scope = current.getStore();
   return scope && deferredBegins.get(scope);

@@ -42,7 +42,7 @@ export function isLocalError(error: unknown): boolean {
   return code !== null && !SAME_ON_ALL_NODES.has(code);
 }
 
-/** `node:sqlite` has refused the parameters, and the statement has not run. */
+/** Whether `node:sqlite` has refused the parameters, so that the statement has not run. */
 export function isBindingError(error: unknown): boolean {
   return /^ERR_INVALID_/.test(String((error as { code?: unknown } | null)?.code));
 }
@@ -52,7 +52,7 @@ export function lacksRoom(error: unknown): boolean {
   return code === SQLITE_FULL || code === SQLITE_NOMEM;
 }
 
-/** For a read or a draft, after which the node goes on. */
+/** The error for a read or a draft that is too large for the memory or the disk. The node goes on after it. */
 export function noRoomError(cause: unknown, file: string): KontikiError {
   const text = `the statement is too large for the memory or the disk of ${file}: ${messageOf(cause)}. Nothing has changed. Let it handle fewer rows, or free some space.`;
   return new KontikiError('TOO_LARGE', 'not-applied', text, { cause });

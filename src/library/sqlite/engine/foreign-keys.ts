@@ -10,7 +10,10 @@ interface Orphan {
   readonly parent: string;
 }
 
-/** Reads all tables that have foreign keys. Throws for a foreign key whose parent columns are not unique. */
+/**
+ * Finds a row that violates a foreign key. Reads all tables that have foreign keys. Throws for a foreign key whose parent
+ * columns are not unique.
+ */
 export function firstOrphanIn(connection: Connection): Orphan | undefined {
   return connection.native.prepare(VIOLATION).get() as Orphan | undefined;
 }

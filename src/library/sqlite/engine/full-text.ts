@@ -18,7 +18,10 @@ export function fullTextIndexTables(db: NativeDatabase): string[] {
     });
 }
 
-/** Such a statement needs a newly loaded schema. FTS5 would check its rows against the index that the connection saw last, and report damage. */
+/**
+ * Whether a statement may be an integrity check. Such a statement needs a newly loaded schema. FTS5 would check its rows
+ * against the index that the connection saw last, and report damage.
+ */
 export function checksIntegrity(sql: string): boolean {
   return /(quick|integrity)_check/i.test(sql);
 }

@@ -27,7 +27,10 @@ const BLOB_BYTES_MAX = 1024 * 1024;
 let builtIns: NativeDatabase | undefined;
 const statements = new Map<string, NativeStatement>();
 
-/** @param contextOf Returns the running command's context, or null in a read, which gets the built-in function. */
+/**
+ * Replaces SQLite's functions for time and random numbers with ones that use the command's context.
+ * @param contextOf Returns the running command's context, or null in a read, which gets the built-in function.
+ */
 export function replaceFunctions(
   db: NativeDatabase,
   contextOf: () => FunctionContext | null,

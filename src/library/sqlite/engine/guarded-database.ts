@@ -54,7 +54,10 @@ function runExactly(
   };
 }
 
-/** `node:sqlite` takes a Date in first place for named parameters, and its versions differ in what else they accept. */
+/**
+ * Converts parameters to values that `node:sqlite` binds alike in all versions. `node:sqlite` takes a Date in first place
+ * for named parameters, and its versions differ in what else they accept.
+ */
 export function bindable(parameters: SqlParameters, bytesOf?: BytesOf): SqlParameters {
   if (parameters.every(isBindable)) return parameters;
   return parameters.map((value: unknown, i) => {

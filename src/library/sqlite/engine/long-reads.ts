@@ -11,7 +11,10 @@ const CHECKS = new Set<unknown>(['integrity_check', 'quick_check', 'foreign_key_
 /** A recursive query has only `Rewind`, and `Count` visits a whole table. */
 const LOOPS = new Set<unknown>(['Next', 'Prev', 'Rewind', 'SorterNext', 'VFilter', 'Count']);
 
-/** False for a statement whose result depends only on the schema and the connection. */
+/**
+ * Whether a statement reads rows of the database. False for a statement whose result depends only on the schema and the
+ * connection.
+ */
 export function readsRows({ sql, isDescription }: Query): boolean {
   return !isDescription && (QUERIES.includes(verbOf(sql)) || CHECKS.has(pragmaOf(sql)?.name));
 }
@@ -20,7 +23,10 @@ export function callsPragma({ sql }: Query): boolean {
   return /\bpragma_/i.test(sql);
 }
 
-/** Throws if the statement is not allowed. False for most PRAGMAs, which only the node's connections check when they run. */
+/**
+ * Whether a read may take long. Throws if the statement is not allowed. False for most PRAGMAs, which only the node's
+ * connections check when they run.
+ */
 export function mayTakeLong(connection: Connection, query: Query): boolean {
   const { sql } = query;
   if (!readsRows(query) || callsPragma(query)) return false;

@@ -14,7 +14,7 @@ const EPOCH_MS = 210_866_760_000_000;
 const MS_MAX = 2e14;
 const TWO_DIGITS = Array.from({ length: 60 }, (_, n) => String(n).padStart(2, '0'));
 
-/** Returns undefined for a call that SQLite must compute. */
+/** Computes a simple call of a date function without SQLite. Returns undefined for a call that SQLite must compute. */
 export function plainDate(name: string, values: readonly SqlValue[]): SqlValue | undefined {
   const value = values[0];
   if (typeof value === 'string') return values.length === 1 ? ofText(name, value) : undefined;

@@ -68,7 +68,7 @@ const FEW_ROWS = 8;
 
 export const NO_RESULT: Result = { rows: null, changes: 0, lastInsertRowid: 0 };
 
-/** Copies the bytes of the parameters, because the caller may reuse a buffer before the commit. */
+/** Creates a query. It copies the bytes of the parameters, because the caller may reuse a buffer before the commit. */
 export function queryOf(
   sql: string,
   given: readonly unknown[],
@@ -86,7 +86,10 @@ function copyOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array
   return new Uint8Array(buffer, byteOffset, byteLength).slice();
 }
 
-/** A statement that writes takes the same steps whatever its shape, so that it has the same effect on every node. */
+/**
+ * Runs a query on a connection. A statement that writes takes the same steps whatever its shape, so that it has the same
+ * effect on every node.
+ */
 export function runQuery(connection: Connection, query: Query): Result {
   return query.kind === 'read'
     ? connection.asRead(() => resultOf(connection, query))
@@ -174,7 +177,7 @@ function objectOf(columns: readonly Column[], cells: readonly SqlValue[]): Row {
   return row;
 }
 
-/** Also gives an object the usual prototype. */
+/** Copies a row, with numbers for the BigInts that fit one. An object also gets the usual prototype. */
 export function exactRow(given: Row | SqlValue[]): Row | SqlValue[] {
   if (Array.isArray(given)) return given.map(exact);
   const row = { ...given };

@@ -7,7 +7,10 @@ import { type NativeDatabase, sqlite } from '../native.ts';
 let setter: NativeDatabase | undefined;
 let current = '';
 
-/** @param directory An absolute path. */
+/**
+ * Sets the directory for SQLite's temporary files.
+ * @param directory An absolute path.
+ */
 export function useTemporaryDirectory(directory: string): void {
   if (directory === current) return;
   setter ??= new (sqlite().DatabaseSync)(':memory:');

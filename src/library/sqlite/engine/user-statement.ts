@@ -49,7 +49,7 @@ export function guardSequences(db: NativeDatabase): void {
   }
 }
 
-/** A trigger can raise nothing but a text. */
+/** Whether the error comes from a trigger of guardSequences(). A trigger can raise nothing but a text. */
 export function isFromSequenceGuard(error: unknown): boolean {
   return (error as Error | null)?.message === ROW_ID_TEXT;
 }

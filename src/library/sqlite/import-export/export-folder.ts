@@ -22,12 +22,12 @@ const WRITERS = 4;
 const fsync = promisify(fs.fsync);
 const write = promisify(fs.write);
 
-/** Each call with a path is synchronous, because the result of locate() may not outlive an `await`. */
+/** Syncs a file or folder. Each call with a path is synchronous, because the result of locate() may not outlive an `await`. */
 export async function syncAt(root: string, path: Path): Promise<void> {
   await withFile(fs.openSync(locate(root, path), 'r'), fsync);
 }
 
-/** Only its owner can open the folder itself. */
+/** Writes the stored files of an application into a folder. Only its owner can open the folder itself. */
 export async function writeFolder(
   root: string,
   entries: ReadonlyMap<number, Entry | null>,

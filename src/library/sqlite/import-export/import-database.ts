@@ -42,7 +42,10 @@ interface Work extends ImportContext {
   progress(share: number): void;
 }
 
-/** @param temporary The path for the copy; null for one in the system's folder. */
+/**
+ * Yields the bytes of a database to import, from a temporary copy.
+ * @param temporary The path for the copy; null for one in the system's folder.
+ */
 export async function* importedBytes(
   source: string,
   temporary: string | null,

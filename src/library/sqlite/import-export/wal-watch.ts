@@ -18,7 +18,10 @@ export async function walFileOf(database: string): Promise<WalFile> {
   return { path, version: await versionOf(path) };
 }
 
-/** Ends with the warning or with the signal, and does not keep the process alive. */
+/**
+ * Warns if the WAL of an imported database appears or changes. It ends with the warning or with the signal, and does not
+ * keep the process alive.
+ */
 export async function watchWal(
   { path, version }: WalFile,
   { signal, log }: ImportContext,

@@ -114,7 +114,7 @@ function countChildren(connection: Connection, [{ child, childColumn }]: Columns
   return count(connection, `SELECT count(${quoted(childColumn)}) AS n FROM ${quoted(child)}`);
 }
 
-/** In lower case; null unless the statement renames a table. */
+/** The new name of a table, in lower case; null unless the statement renames one. */
 export function newNameIn(sql: string): string | null {
   const tokens = tokensOf(trimStart(sql), 8).filter(({ key }) => key !== ';');
   return /^ALTER .* RENAME TO \S+$/.test(outlineOf(tokens))

@@ -106,7 +106,7 @@ export function hasTable(connection: Connection, table: string): boolean {
   return count(connection, 'SELECT 1 AS n FROM pragma_table_info(?)', table) > 0;
 }
 
-/** Returns 0 for a table that is gone, or a key that can't be checked. */
+/** Runs a query that counts rows. Returns 0 for a table that is gone, or a key that can't be checked. */
 export function count(connection: Connection, sql: string, ...values: string[]): number {
   return Number(firstValue(connection, sql, values) ?? 0);
 }

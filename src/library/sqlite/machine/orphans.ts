@@ -11,7 +11,7 @@ const PARENTS = `SELECT DISTINCT lower(k."table") AS name FROM sqlite_schema t, 
 const DEFINITIONS = 'SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE';
 const GENERATED = /\bAS\s*\(/i;
 
-/** By the name of the parent table, in lower case: for each missing key, a child table that refers to it. */
+/** The missing keys by the name of their parent table, in lower case. Each has a child table that refers to it. */
 export type MissingParents = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
 /** Whether the statement may be the step of a rebuild after which a table is missing for a while. */
@@ -19,7 +19,10 @@ export function mayRemoveTable(sql: string): boolean {
   return ['DROP', 'ALTER'].includes(verbOf(sql));
 }
 
-/** @param statements If given, only the foreign keys that these statements may have broken are checked. */
+/**
+ * Finds the missing keys to which rows refer.
+ * @param statements If given, only the foreign keys that these statements may have broken are checked.
+ */
 export function missingParentsIn(
   connection: Connection,
   statements?: readonly string[],

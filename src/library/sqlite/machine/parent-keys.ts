@@ -18,7 +18,7 @@ export interface ParentKey {
   readonly collations: readonly string[];
 }
 
-/** Leaves out a foreign key whose parent lacks its columns. */
+/** The keys of a table to which foreign keys refer. Leaves out a foreign key whose parent lacks its columns. */
 export function parentKeysOf(connection: Connection, parent: string): ParentKey[] {
   const foreignKeys = keysTo(connection, parent);
   if (foreignKeys.length === 0) return [];
@@ -43,7 +43,10 @@ export function parentColumnsOf(foreignKey: Columns): string[] {
   return foreignKey.map(({ parentColumn }) => folded(parentColumn));
 }
 
-/** While the parent's table is missing, a foreign key to its primary key names no column. */
+/**
+ * The foreign keys that refer to a parent key. While the parent's table is missing, a foreign key to its primary key names
+ * no column.
+ */
 export function foreignKeysTo(connection: Connection, { parent, columns }: ParentKey): Columns[] {
   return keysTo(connection, parent).filter(
     one =>
@@ -56,20 +59,20 @@ export function columnsOf(connection: Connection, table: string): string[] {
   return (connection.own(COLUMNS).all(table) as { name: string }[]).map(({ name }) => folded(name));
 }
 
-/** Leaves out the generated columns. */
+/** The names of a table's columns, without the generated ones. */
 export function storedColumnsOf(connection: Connection, table: string): string[] {
   const all = connection.own(STORED_COLUMNS).all(table) as { name: string }[];
   return all.map(({ name }) => folded(name));
 }
 
-/** In the order of a foreign key's columns, as keysTo() gives them. */
+/** The columns of a table's primary key, in the order of a foreign key's columns, as keysTo() gives them. */
 export function primaryKeyOf(connection: Connection, table: string): string[] {
   const all = connection.own(COLUMNS).all(table) as { name: string; pk: number }[];
   const sorted = all.filter(({ pk }) => pk > 0).sort((a, b) => b.pk - a.pk);
   return sorted.map(({ name }) => folded(name));
 }
 
-/** SQLite ignores the case of a name only for ASCII letters. */
+/** A name with its ASCII letters in lower case. SQLite ignores the case of a name only for ASCII letters. */
 export function folded(name: string): string {
   return name.replace(/[A-Z]+/g, letters => letters.toLowerCase());
 }
@@ -81,7 +84,7 @@ export function keyTextOf(alias: string, columns: readonly string[]): string {
   return `json_array(${values})`;
 }
 
-/** The same for a number and its text, because a rebuild may change the type. */
+/** A form of a key that is the same for a number and its text, because a rebuild may change the type. */
 export function idOf(key: string): string {
   return key.includes('"') ? key.replace(/(?<=[[,])"(-?\d+)"(?=[,\]])/g, '$1') : key;
 }

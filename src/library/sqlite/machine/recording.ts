@@ -13,10 +13,13 @@ import type { OpenDatabase } from './open-database.ts';
 
 export const FAILED = -1;
 
-/** A stored format. `count` is the number of changed rows, or FAILED: a statement that fails may have changed rows. */
+/**
+ * One recorded statement, in a stored format. `count` is the number of changed rows, or FAILED: a statement that fails may
+ * have changed rows.
+ */
 export type Step<Text> = readonly [sql: Text, parameters: SqlParameters, count: number];
 
-/** A stored format. `seed` is there if a statement has used random numbers. */
+/** One recorded transaction, in a stored format. `seed` is there if a statement has used random numbers. */
 export interface Recording<Text = string> {
   readonly time: number;
   /** Selects the rules of its replay. It is missing in the entries of cluster format 8 (loaded-schema.ts). */
@@ -26,7 +29,7 @@ export interface Recording<Text = string> {
   readonly steps: Step<Text>[];
 }
 
-/** A stored format. A step refers to its text by position. */
+/** Several recordings with one list of texts, in a stored format. A step refers to its text by position. */
 export interface Packed {
   readonly texts: readonly string[];
   readonly transactions: readonly Recording<number>[];
@@ -71,18 +74,21 @@ export function repeat(database: OpenDatabase, recording: Recording): void {
   database.writes.endUnit(hasSavepoint);
 }
 
-/** The release of a savepoint around the transaction ends those that the user has left open. */
+/**
+ * Whether a recording may use savepoints, and so needs one around it. The release of a savepoint around the transaction ends
+ * those that the user has left open.
+ */
 export function needsSavepoint({ steps }: Recording): boolean {
   return steps.some(([sql]) => /SAVEPOINT/i.test(sql));
 }
 
-/** Throws what COMMIT would. That comes later and is shared, so it must never fail. */
+/** Makes the checks of COMMIT, and throws what it would. COMMIT comes later and is shared, so it must never fail. */
 export function prepareCommit(connection: Connection): void {
   connection.flushVirtualTables();
   connection.deferredKeys!.check();
 }
 
-/** Returns the count that the step has now. */
+/** Runs a recorded statement again. Returns the count that the step has now. */
 export function repeatStep(
   database: OpenDatabase,
   context: FunctionContext,
@@ -121,7 +127,10 @@ export function repeatSteps(
   }
 }
 
-/** The numbers of a statement depend only on its position, so reads, which are not recorded, can't shift them. */
+/**
+ * The time and random numbers for the statement at this position. The numbers of a statement depend only on its position, so
+ * reads, which are not recorded, can't shift them.
+ */
 export function contextAt(
   recording: Recording,
   position: number,

@@ -26,7 +26,8 @@ const COLUMNS = 'SELECT name FROM pragma_table_info(?)';
 export type Checksums = ReadonlyMap<string, bigint>;
 
 /**
- * Throws if a statement fails with keys. Call it without a draft. It blocks while it copies the whole database.
+ * Repeats a recording on a copy of the database, and returns the checksums of its tables. Throws if a statement fails with
+ * keys. Call it without a draft. It blocks while it copies the whole database.
  * @param withKeys The positions of the steps that are meant to run with foreign keys.
  */
 export function referenceRun(

@@ -6,8 +6,8 @@ import { keyTextOf } from './parent-keys.ts';
 import { compact, type Row, valuesTextOf } from './same-rows.ts';
 
 /**
- * `displaced` is the row that has the key of a row which is about to be inserted. `rekeyed` is an UPDATE that changes the key,
- * and `unkeyed` an INSERT without a key.
+ * A change of a watched row. `displaced` is the row that has the key of a row which is about to be inserted. `rekeyed` is an
+ * UPDATE that changes the key, and `unkeyed` an INSERT without a key.
  */
 export type RowEvent = 'deleted' | 'displaced' | 'inserted' | 'rekeyed' | 'unkeyed';
 

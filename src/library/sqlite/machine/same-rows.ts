@@ -72,7 +72,10 @@ export function layoutOf(connection: Connection, table: string, key: readonly st
   };
 }
 
-/** Ignores the type, outer spaces and the case of ASCII letters. The case of other letters depends on the version of Node. */
+/**
+ * An SQL expression for a row's values as one text. It ignores the type, outer spaces and the case of ASCII letters. The
+ * case of other letters depends on the version of Node.
+ */
 export function valuesTextOf(alias: string, columns: readonly string[]): string {
   const values = columns
     .map(column => `${alias}.${quoted(column)}`)
@@ -87,7 +90,10 @@ export function compact(values: string): string {
   return values.length > COMPACT_LENGTH_MAX ? JSON.stringify(parse(values)) : values;
 }
 
-/** @param rest The end of the query, in which the table is `p`. */
+/**
+ * Reads the keys and values of a table's rows.
+ * @param rest The end of the query, in which the table is `p`.
+ */
 export function readRows(
   connection: Connection,
   table: string,
@@ -106,7 +112,10 @@ export function readRows(
   }));
 }
 
-/** @param rows All rows of a dropped table, in the order of their keys. */
+/**
+ * Finds the columns that identify the rows of a dropped table.
+ * @param rows All rows of a dropped table, in the order of their keys.
+ */
 export function shapeOf({ columns, unique, primary }: Layout, rows: readonly Row[]): Shape {
   const sample = rows.slice(0, SAMPLE_ROWS).map(({ values }) => parse(values));
   const identifiers = columns.flatMap((column, position) => {
@@ -147,8 +156,9 @@ export function sameRowCondition(
 }
 
 /**
- * A row is the same if it is unchanged, or has kept a value that identifies it. If that value is not conclusive, a second row must
- * have kept its value too, and the row may have lost only identifiers that no row has kept, as in the conversion of a column.
+ * Decides for each pair whether it is one row before and after a rebuild. A row is the same if it is unchanged, or has kept
+ * a value that identifies it. If that value is not conclusive, a second row must have kept its value too, and the row may
+ * have lost only identifiers that no row has kept, as in the conversion of a column.
  *
  * @param columns The columns of the values in `now`.
  */

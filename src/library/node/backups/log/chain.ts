@@ -82,7 +82,7 @@ export function markName(mark: Mark | undefined): string {
 
 export const NO_MARK: string = markName(undefined);
 
-/** Sorts directly before the names of the segments that end at this index. */
+/** The key that sorts directly before the names of the segments that end at this index. */
 export function sortKey(index: LogIndex): string {
   return String(index).padStart(16, '0');
 }

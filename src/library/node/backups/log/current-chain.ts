@@ -27,7 +27,10 @@ export function historyOfChain(name: string, cluster: number): number | undefine
   return chain?.cluster === cluster ? chain.history : undefined;
 }
 
-/** Null if there is none, or if a replay would not give this state: after a restore, recovery, repair or skipped entry. */
+/**
+ * The name of the chain that the log continues. Null if there is none, or if a replay would not give this state: after a
+ * restore, recovery, repair or skipped entry.
+ */
 export function currentChain(
   machine: Machine,
   cluster: number,

@@ -6,8 +6,9 @@ import type { Lineage } from '../../../../core/members/lineage.ts';
 import type { StoredLog } from './stored-log.ts';
 
 /**
- * The local history's record names the other histories that have backups, so removing those ends the contest too.
- * Another history's record is written only if it is missing, because its backups alone would stop the retention in silence.
+ * Writes the lineage records of a cluster's forked histories. The local history's record names the other histories that have
+ * backups, so removing those ends the contest too. Another history's record is written only if it is missing, because its
+ * backups alone would stop the retention in silence.
  */
 export async function recordForks(
   log: StoredLog,

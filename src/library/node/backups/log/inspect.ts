@@ -22,7 +22,7 @@ import { directTimeOf, transactionCommandOf } from './logged-transactions.ts';
 import type { StoredLog } from './stored-log.ts';
 import { checkTarget, parseTarget, type Target } from './target.ts';
 
-/** Every index from the backup to the end of the path can be restored. */
+/** A backup and the segments that continue it. Every index from the backup to the end of the path can be restored. */
 export interface Range extends Path {
   readonly backup: CatalogBackup;
   /** The id with which a target means this range, and no other history. */
@@ -39,7 +39,10 @@ export interface LoggedStatement {
   readonly earlierInEntry: number;
 }
 
-/** @param since Leaves out the backups that no later point needs. */
+/**
+ * The ranges that can be restored from a location.
+ * @param since Leaves out the backups that no later point needs.
+ */
 export async function rangesIn(stored: StoredLog, since: number, wall: number): Promise<Range[]> {
   const backups = (await stored.backups()).filter(one => one.cluster !== UNKNOWN_CLUSTER);
   const misdated = misdatedBackups(backups, wall);
@@ -73,7 +76,7 @@ function conflicts(a: Range, b: Range): boolean {
   return a.source === b.source && one !== undefined && other !== undefined && one !== other;
 }
 
-/** For an export, which replaces nothing: the cluster may be left out if the location has only one. */
+/** Parses the target of an export. An export replaces nothing, so the cluster may be left out if the location has only one. */
 export async function targetIn(stored: StoredLog, name: string, text: string): Promise<Target> {
   const point = parseTarget(`0@${text}`);
   if (point === null) return checkTarget(name, text);

@@ -18,7 +18,7 @@ export function transactionCommandOf({ kind, data }: Entry): TransactionCommand 
   return jsonCodec.decode((contentOf(data) as UserCommand).command) as TransactionCommand;
 }
 
-/** Null unless the entry has a direct command. */
+/** The time of an entry's direct command; null for any other entry. */
 export function directTimeOf({ kind, data }: Entry): number | null {
   if (kind !== 'command' || !isDirectCommand(data)) return null;
   return (contentOf(data) as UserCommand).directAt!;

@@ -64,7 +64,10 @@ export function progressLog({ clock, log }: ReplayContext): (text: string) => vo
   };
 }
 
-/** Throws INVALID_STATE, with the point that can be reached, if the location lacks a part of the way. */
+/**
+ * Plans the replay from a backup to the target. Throws INVALID_STATE, with the point that can be reached, if the location
+ * lacks a part of the way.
+ */
 export async function planReplay(target: Target, context: ReplayContext): Promise<ReplayPlan> {
   const { cluster, by, value, extra } = target;
   const wall = wallOf(context.clock);

@@ -28,7 +28,7 @@ interface Source {
   readonly wall: number;
 }
 
-/** B2: undefined if no backup is known to precede the target. */
+/** Chooses the backup from which a replay begins (rule B2). Undefined if no backup is known to precede the target. */
 export async function replayStart(
   target: Target,
   backups: readonly CatalogBackup[],

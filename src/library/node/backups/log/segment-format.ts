@@ -45,7 +45,7 @@ export async function encodeSegment({ entries, ...header }: SegmentContent): Pro
   return bytes;
 }
 
-/** Throws STORAGE_CORRUPT or STORAGE_VERSION. */
+/** Decodes a segment of the stored log. Throws STORAGE_CORRUPT or STORAGE_VERSION. */
 export async function decodeSegment(bytes: Uint8Array, path: string): Promise<SegmentContent> {
   const damaged = (why: string) =>
     new KontikiError('STORAGE_CORRUPT', 'not-applied', `the segment ${path} is damaged: ${why}.`);

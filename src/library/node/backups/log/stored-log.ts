@@ -27,7 +27,7 @@ const READS_AT_ONCE = 32;
 const RETRY_MS = { first: 250, max: 5000, total: 120_000 };
 const FORBIDDEN = 403;
 
-/** For a restore or an export, which would have to begin again after one failed read. */
+/** The clock and log for retrying reads. A restore or an export would otherwise have to begin again after one failed read. */
 export interface ReadRetries {
   readonly clock: Clock;
   log(level: 'warn', text: string): void;

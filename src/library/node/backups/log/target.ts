@@ -34,7 +34,7 @@ export function parseTarget(text: string): Target | null {
     : null;
 }
 
-/** Throws INVALID_OPTION. */
+/** Parses the target of a restore, or throws INVALID_OPTION. */
 export function checkTarget(name: string, text: string): Target {
   const target = parseTarget(text);
   if (target !== null) return target;

@@ -16,8 +16,9 @@ import {
 type Fields = Record<string | symbol, unknown>;
 
 /**
- * Returns the command's result, or throws its error with the state unchanged. Throws RUN_DIRECTLY, also with the state
- * unchanged, if the view may be the cause of the failure.
+ * Runs a command on a view of the state, so that its changes can be discarded. Returns the command's result, or throws its
+ * error with the state unchanged. Throws RUN_DIRECTLY, also with the state unchanged, if the view may be the cause of the
+ * failure.
  *
  * @param isGuarded Selects the rules of kept-views.ts.
  */

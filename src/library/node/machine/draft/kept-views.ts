@@ -10,7 +10,10 @@ export interface Lifetime {
   readonly hasEnded: boolean;
 }
 
-/** `unguarded` is a command of an older entry, and also the commit or abort of any draft. */
+/**
+ * The way in which a command's code runs. `unguarded` is a command of an older entry, and also the commit or abort of any
+ * draft.
+ */
 export type RunKind = 'draft' | 'direct' | 'unguarded';
 
 interface Run {
@@ -52,7 +55,10 @@ export function checkLateChange(view: Lifetime): void {
   if (placeOfLateWrite(view, true) === 'state') refuse();
 }
 
-/** A TypeError, so that the node rebuilds its state: the command may also have written through plain objects. */
+/**
+ * The error for a write through a reference from an earlier command. It is a TypeError, so that the node rebuilds its state:
+ * the command may also have written through plain objects.
+ */
 export function keptWriteError(): TypeError {
   const error = new TypeError(
     "an object of the state was changed through a reference that was kept from an earlier command, as in an index beside the state. Keep only the object's id, and look it up in the command's `state`",

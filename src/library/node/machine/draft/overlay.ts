@@ -19,7 +19,10 @@ interface Written<K> {
   readonly previous: Written<K> | null;
 }
 
-/** Each collection is created when it is first needed, because most overlays need one or none. */
+/**
+ * The changes that a draft has made to the keys of one object or collection. Each collection is created when it is first
+ * needed, because most overlays need one or none.
+ */
 export class Overlay<K> {
   /** The removed keys that iterations have passed over. */
   skipped = 0;

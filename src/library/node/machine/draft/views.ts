@@ -50,7 +50,10 @@ abstract class Handler {
   }
 }
 
-/** One handler serves all objects of a command, because most of them are only read. */
+/**
+ * The proxy handler for the views of plain objects. One handler serves all objects of a command, because most of them are
+ * only read.
+ */
 export class ObjectHandler extends Handler implements ProxyHandler<Fields> {
   #overlays: Map<Fields, Overlay<Key>> | null = null;
 
@@ -111,7 +114,7 @@ export class ObjectHandler extends Handler implements ProxyHandler<Fields> {
   }
 }
 
-/** An array is changed at once, and each change is undone at an abort. */
+/** The proxy handler for the views of arrays. An array is changed at once, and each change is undone at an abort. */
 export class ArrayHandler extends Handler implements ProxyHandler<unknown[]> {
   get(target: unknown[], key: Key): unknown {
     if (key === TARGET) return target;

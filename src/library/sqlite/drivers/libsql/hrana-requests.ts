@@ -42,7 +42,7 @@ export type StreamRequest =
   | { readonly type: 'store_sql'; readonly id: number; readonly sql: string }
   | { readonly type: 'close_sql'; readonly id: number };
 
-/** A cursor is a pipeline of one batch. */
+/** Parses the body of a pipeline or cursor request. A cursor is a pipeline of one batch. */
 export function pipelineOf(
   body: string,
   isCursor: boolean,

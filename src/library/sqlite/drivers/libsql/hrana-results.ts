@@ -20,7 +20,7 @@ export function pipelineJson(response: object): Buffer[] {
   return out.end();
 }
 
-/** A line for each entry, and for each of its rows. */
+/** Encodes a cursor's response as JSON, with a line for each entry, and for each of its rows. */
 export function cursorJson(entries: readonly object[]): Buffer[] {
   const out = new Pieces();
   for (const entry of entries) {

@@ -30,7 +30,7 @@ export interface LibsqlTransaction {
   close(): void;
 }
 
-/** Fits wherever a `Client` of @libsql/client is expected. */
+/** A client that fits wherever a `Client` of @libsql/client is expected. */
 export interface LibsqlClient {
   readonly closed: boolean;
   readonly protocol: string;

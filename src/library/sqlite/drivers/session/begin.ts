@@ -17,7 +17,7 @@ export function modeOf({ isReadOnly, isImmediate }: Boundary, client: Client): B
 }
 
 /**
- * Settles when the transaction has ended.
+ * Begins a transaction, and runs the callback in it. Settles when the transaction has ended.
  *
  * @param retryHoldMs The hold for the second attempt of a batch, or 0.
  */

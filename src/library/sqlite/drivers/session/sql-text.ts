@@ -73,7 +73,8 @@ function replaceTriples(
 }
 
 /**
- * Unlike `node:sqlite`, libSQL also binds a named parameter by its position, and ignores unused names.
+ * Matches libSQL's arguments with the parameters of a statement. Unlike `node:sqlite`, libSQL also binds a named parameter
+ * by its position, and ignores unused names.
  * @param refusesMisspelt A parameter without a value is NULL. With this, it is an error if a name is unused too.
  */
 export function parametersFor(

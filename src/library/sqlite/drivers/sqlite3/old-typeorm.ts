@@ -7,7 +7,10 @@ import { invalid } from '../../../../core/base/check-options.ts';
 const FRAMES = 8;
 const ignore = (): void => {};
 
-/** Call it in verbose(). The returned function belongs into `Database`, because TypeORM would hide an error of verbose(). */
+/**
+ * Returns a function that throws if TypeORM has loaded this driver. Call it in verbose(). The returned function belongs into
+ * `Database`, because TypeORM would hide an error of verbose().
+ */
 export function typeormCheck(): () => void {
   return isCalledBy('loadDependencies') ? refuseTypeorm : ignore;
 }

@@ -15,7 +15,10 @@ function bind(value: unknown = null): SqlValue {
   return Number.isSafeInteger(value) ? BigInt(value as number) : sqlValueOf(value);
 }
 
-/** @param parameters The values themselves, or first an array or object of them. An object's keys are names, or positions from 1. */
+/**
+ * Creates a query from the arguments of a `sqlite3` call.
+ * @param parameters The values themselves, or first an array or object of them. An object's keys are names, or positions from 1.
+ */
 export function queryWith(sql: string, parameters: readonly unknown[]): Query {
   if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
   const first = parameters.length <= 1 && parameters[0] === undefined ? [] : parameters[0];
@@ -36,7 +39,10 @@ export function queryWith(sql: string, parameters: readonly unknown[]): Query {
   return queryOf(sql, parametersFor(sql, bound, named), 'arrays');
 }
 
-/** A call runs later, and `sqlite3` lets its caller reuse the array or object of parameters, and a Buffer or Date in it. */
+/**
+ * Copies the parameters of a call. A call runs later, and `sqlite3` lets its caller reuse the array or object of parameters,
+ * and a Buffer or Date in it.
+ */
 export function copyOf(parameters: unknown): unknown {
   if (Array.isArray(parameters)) return parameters.map(copyOfValue);
   if (Object.prototype.toString.call(parameters) !== '[object Object]')
@@ -56,7 +62,7 @@ function isName(digits: string, sql: string): boolean {
   return new RegExp(`[?:@$]${digits}\\b`).test(sql);
 }
 
-/** An integer becomes a number, or a BigInt beyond 2^53. */
+/** Converts a result to the rows of `sqlite3`. An integer becomes a number, or a BigInt beyond 2^53. */
 export function rowsOf({ columns, rows }: Answer): Row[] {
   const cellOf = (value: SqlValue) =>
     ArrayBuffer.isView(value) ? Buffer.from(value) : exact(value);

@@ -10,7 +10,10 @@ import { printable } from '../terminal/table.ts';
 
 const INPUT_BYTES_MAX = 4096;
 
-/** On a terminal the password is not shown, and with `confirms` it is typed twice. */
+/**
+ * Reads a new password from the terminal or from standard input. On a terminal the password is not shown, and with
+ * `confirms` it is typed twice.
+ */
 export async function readPassword(
   context: CliContext,
   user: string,
@@ -27,7 +30,10 @@ export async function readPassword(
   return nonEmpty(password);
 }
 
-/** An unset shell variable must not become a password that everybody can guess. */
+/**
+ * Returns the password, or throws a usage error if it is empty. An unset shell variable must not become a password that
+ * everybody can guess.
+ */
 export function nonEmpty(password: string): string {
   if (password !== '') return password;
   throw usageError('The new password is empty. Nothing was changed.', [

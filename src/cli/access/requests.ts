@@ -40,7 +40,7 @@ export async function fetchRole(session: Session, name: string): Promise<Role> {
   return { name, grants };
 }
 
-/** `none` is shown on a terminal in place of an empty list. */
+/** Formats a list of names, one on each line. `none` is shown on a terminal in place of an empty list. */
 export function formatNames(
   names: readonly string[],
   none: string,

@@ -17,7 +17,7 @@ const UNREADY = {
   failed: 'its release has failed',
 };
 
-/** They never have the application's output, because scripts log them. */
+/** The application's status as `name=value` fields. They never have its output, because scripts log them. */
 export function applicationFields(status: Status): string[] {
   const { active, release, start, lastFailure: last } = status;
   return [
@@ -29,7 +29,7 @@ export function applicationFields(status: Status): string[] {
   ];
 }
 
-/** For JSON, which scripts log too. */
+/** The status without the application's output, for JSON, which scripts log too. */
 export function withoutOutput(status: Status): Status {
   return JSON.parse(JSON.stringify(status, (key, value) => (key === 'output' ? undefined : value)));
 }

@@ -16,7 +16,10 @@ import type { ServerLog } from './demo-logs.ts';
 import { DemoNetwork } from './demo-network.ts';
 import type { NodePorts } from './demo-ports.ts';
 
-/** Short election timeouts are safe here: all nodes share one event loop and there is no network latency. */
+/**
+ * The timing of the demo's nodes. Short election timeouts are safe here: all nodes share one event loop and there is no
+ * network latency.
+ */
 export const TIMING = { heartbeatIntervalMs: 50, electionTimeoutMs: 300 };
 const HOST = '127.0.0.1';
 

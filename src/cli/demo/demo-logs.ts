@@ -37,7 +37,10 @@ export interface ServerLog {
   entryAt(index: LogIndex): Entry | undefined;
 }
 
-/** Has one row for each entry. Where the logs conflict, an index therefore has one row for each term. */
+/**
+ * Formats the nodes' logs as a table, with one row for each entry. Where the logs conflict, an index therefore has one row
+ * for each term.
+ */
 export function logsText(logs: readonly ServerLog[]): string {
   const titles = ['INDEX', ...logs.map(({ name, isLeader }) => ` ${name}${isLeader ? '*' : ' '}`)];
   const rows: string[][] = [];

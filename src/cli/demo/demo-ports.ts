@@ -18,7 +18,7 @@ export interface DemoPorts {
 export const BASE_PORT = 2379;
 const STEP = 10_000;
 
-/** 2379, 22379, 32379, ... and the port after each. */
+/** The nodes' default ports: 2379, 22379, 32379, ... for clients, and the port after each for peers. */
 export function defaultPorts(count: number): NodePorts[] {
   return Array.from({ length: count }, (_, i) => {
     const client = BASE_PORT + (i === 0 ? 0 : (i + 1) * STEP);

@@ -81,7 +81,7 @@ function exampleCommands({ nodes, command }: BannerFacts): string[] {
   return [`export KONTIKI_ENDPOINTS=${addresses.join(',')}`, ...commands];
 }
 
-/** `[14:02:07] k  killed a (leader, term 1)` */
+/** Formats an event like `[14:02:07] k  killed a (leader, term 1)`. */
 export function eventLine(time: Date, key: string, text: string): string {
   const clock = [time.getHours(), time.getMinutes(), time.getSeconds()]
     .map(part => String(part).padStart(2, '0'))

@@ -9,7 +9,10 @@ const GROWTH_BYTES_MAX = 16 * 1024 * 1024;
 const BUSY_BYTES = 256 * 1024;
 const LOOK_MS = { busy: 5, otherwise: 50 };
 
-/** @param bytesNow Returns the size of all buffers, with the dead ones. */
+/**
+ * Starts to watch the memory of buffers, and collects garbage to free the dead ones early.
+ * @param bytesNow Returns the size of all buffers, with the dead ones.
+ */
 export function freeBuffersInTime(
   collect: () => void = youngCollection(),
   bytesNow = (): number => getHeapStatistics().external_memory,

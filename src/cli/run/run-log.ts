@@ -11,7 +11,7 @@ export interface LogFlags {
   readonly logFormat?: string;
 }
 
-/** Throws a CliError for an unknown level or format. */
+/** Creates the logger of `kontiki run`. Throws a CliError for an unknown level or format. */
 export function runLogger(
   process: CliProcess,
   flags: LogFlags,

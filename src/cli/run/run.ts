@@ -82,7 +82,7 @@ export function run(this: CliContext, flags: RunFlags, ...command: string[]): Pr
   });
 }
 
-/** Throws a usage error or INVALID_OPTION. */
+/** The options of `kontiki run` from its flags and variables. Throws a usage error or INVALID_OPTION. */
 export function settingsOf(
   flags: RunFlags,
   env: Environment,

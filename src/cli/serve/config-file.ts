@@ -36,7 +36,7 @@ export interface FileSettings extends GivenSettings {
   readonly inLowerCase: Given;
 }
 
-/** Throws a CliError. */
+/** Reads the settings in a configuration file. Throws a CliError. */
 export function readConfigFile(file: GivenValue): FileSettings {
   const [first = {}, ...later] = readDocuments(file);
   const inLowerCase = new Map<string, GivenValue>();

@@ -20,7 +20,7 @@ const NANOSECONDS_FROM = new Map([
   ['warning-unary-request-duration', 86_401],
 ]);
 
-/** Throws a CliError. */
+/** Converts a value of the configuration file to a flag's text. Throws a CliError. */
 export function flagText(flag: string, value: unknown, source: string): string {
   const items = [value].flat();
   if (items.some(item => isMapping(item) || Array.isArray(item)))

@@ -36,8 +36,8 @@ export function tuneCollector(growthPercent = 50): void {
 }
 
 /**
- * A flag that was given to `node` itself stays in force. An unknown V8 keeps its defaults, because any release may
- * remove a flag or change its meaning, and V8 prints an error for a flag that it lacks.
+ * The V8 flags to set for this version. A flag that was given to `node` itself stays in force. An unknown V8 keeps its
+ * defaults, because any release may remove a flag or change its meaning, and V8 prints an error for a flag that it lacks.
  */
 export function tuningFor(v8Version: string, nodeOptions: string, growthPercent: number): Tuning {
   const known = FLAGS[v8Version.split('.', 2).join('.')];

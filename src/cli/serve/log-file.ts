@@ -32,7 +32,7 @@ export interface Rotation {
   readonly compress: boolean;
 }
 
-/** The constructor and write() throw the system's errors. */
+/** A log file, with optional rotation. The constructor and write() throw the system's errors. */
 export class LogFile {
   readonly #path: string;
   readonly #rotation: Rotation | null;

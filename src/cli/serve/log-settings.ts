@@ -31,7 +31,7 @@ export interface LogSettings {
   readonly rotation: Rotation | null;
 }
 
-/** Throws a CliError. */
+/** Parses the settings of the log. Throws a CliError. */
 export function logSettings(given: Given): LogSettings {
   const value = given.get('log-outputs');
   const outputs = value?.text ? listOf(value) : ['default'];

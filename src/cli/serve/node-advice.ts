@@ -6,7 +6,7 @@ import { nextSteps, type Phase } from '../../etcd/server/advice/failure-advice.t
 import { ExitCode } from '../terminal/exit-codes.ts';
 import type { Detail, Report } from '../terminal/report.ts';
 
-/** For a server that has run. */
+/** The report for a server that has failed after its start. */
 export function stopReport(error: KontikiError): Report {
   return reportOf('The server has failed.', error, 'run');
 }

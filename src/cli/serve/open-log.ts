@@ -15,7 +15,7 @@ export interface OpenLog {
   finish(): Promise<unknown>;
 }
 
-/** Throws a CliError when a file can't be opened. */
+/** Opens the log's outputs. Throws a CliError when a file can't be opened. */
 export function openLog(process: CliProcess, settings: LogSettings): OpenLog {
   const failed = ({ message }: Error): void =>
     logger.warn('could not compress or remove older log files', { error: message });

@@ -20,7 +20,7 @@ export function httpConfig(given: Given): HttpConfig {
   };
 }
 
-/** --ui-actions implies --ui, unless that is switched off explicitly. */
+/** The mode of the console, from its flags. --ui-actions implies --ui, unless that is switched off explicitly. */
 export function uiMode(given: Given): ServerConfig['ui'] {
   const hasActions = isOn(given, 'ui-actions');
   if (given.has('ui') ? !isOn(given, 'ui') : !hasActions) return 'off';
@@ -46,7 +46,7 @@ export function bcryptCost(value: GivenValue): number {
   return within(value, { min: 4, max: 31 });
 }
 
-/** An empty path, as from an unset shell variable, must not leave the server open. */
+/** The path of --root-password-file. An empty path, as from an unset shell variable, must not leave the server open. */
 export function rootPasswordFile({ text, source }: GivenValue): string {
   if (text === '') throw usageError(`${source} is empty: name a file, or leave the setting out.`);
   return text;

@@ -404,5 +404,5 @@ export const SERVE_FLAGS: FlagNames = {
 /** The settings of `serve`, by flag name. A flag overrides its environment variable. */
 export type Given = ReadonlyMap<string, GivenValue>;
 
-/** Throws a CliError for an invalid value. */
+/** The check of one flag, which throws a CliError for an invalid value. */
 export type Check = (value: GivenValue, given: Given) => unknown;

@@ -9,7 +9,7 @@ import { USED_FLAGS } from './serve-flags.ts';
 const FLAG_CHARS = 40;
 const LINE_CHARS = 96;
 
-/** etcd's first line comes first: tools that start servers parse it. */
+/** The text of `serve --version`. etcd's first line comes first: tools that start servers parse it. */
 export function serveVersion(): string {
   return [`etcd Version: ${API_VERSION}`, `Kontiki Version: ${VERSION}`, ...runtimeLines()]
     .map(line => `${line}\n`)

@@ -48,7 +48,10 @@ function clientFiles(given: Given): TlsFiles | null {
   throw usageError(`--${flag}: TLS for clients needs both --cert-file and --key-file.`);
 }
 
-/** Returns null if --peer-auto-tls is off. As in etcd, explicit peer credential files take precedence. */
+/**
+ * The TLS settings for --peer-auto-tls. Returns null if --peer-auto-tls is off. As in etcd, explicit peer credential files
+ * take precedence.
+ */
 export function peerAutoTls(given: Given): TlsLimits | null {
   const files = ['secret', 'cert', 'key', 'trusted-ca', 'crl'].map(kind =>
     fileOf(given, `peer-${kind}-file`),
@@ -56,7 +59,7 @@ export function peerAutoTls(given: Given): TlsLimits | null {
   return isOn(given, 'peer-auto-tls') && !files.some(Boolean) ? tlsLimits(given) : null;
 }
 
-/** Throws a CliError. */
+/** The way in which members authenticate each other, from the flags. Throws a CliError. */
 export function memberProof(given: Given): MemberProof {
   const scope = given.get('peer-scope')?.text;
   return { ...peerCredentials(given), ...(scope && { scope }) };

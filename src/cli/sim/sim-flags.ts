@@ -36,7 +36,7 @@ export interface SimFlags {
   readonly json: boolean;
 }
 
-/** `7` or `1-500`. */
+/** Parses a seed or a range of seeds: `7` or `1-500`. */
 export function parseSeeds(text: string): SeedRange {
   const [first = '', last = first, ...more] = text.split('-');
   const range = { first: parseCount(first), last: parseCount(last) };
@@ -46,12 +46,12 @@ export function parseSeeds(text: string): SeedRange {
   return range;
 }
 
-/** `3,7,12`, or `none`. */
+/** Parses a list of numbers: `3,7,12`, or `none`. */
 export function parseNumbers(text: string): readonly number[] {
   return text === 'none' ? [] : text.split(',').map(parseCount);
 }
 
-/** `usual`, or settings as JSON. */
+/** Parses a plan: a name such as `usual`, or settings as JSON. */
 export function parsePlan(text: string): GivenPlan {
   if (/^[a-z][a-z-]*$/.test(text) && text !== 'null') return { name: text };
   let plan: unknown;

@@ -5,7 +5,7 @@ import { Prng } from '../../verify/sim/time/prng.ts';
 import { STACKS } from './sim-flags.ts';
 
 export type Variant = Pick<SimulateOptions, 'stack' | 'plan'>;
-/** Each entry gets an equal share of the seeds. */
+/** The variants of a sweep. Each entry gets an equal share of the seeds. */
 export type Mix = readonly Variant[];
 
 /** The other named plans run only on the stack `core`, or ignore the stack. */
@@ -32,7 +32,7 @@ function variantsOf(name: string): Mix {
   }));
 }
 
-/** A run of servers takes about as long as all the others together. */
+/** The variants of a sweep by default. A run of servers takes about as long as all the others together. */
 export const DEFAULT_MIX: Mix = [
   ...variantsOf('production'),
   ...Array<Variant>(15).fill({ stack: 'core' }),
@@ -57,7 +57,7 @@ export const ALL_PLANS: Mix = [
   ]),
 ];
 
-/** Depends only on the seed, and not on the range or the number of workers. */
+/** The variant for a seed. It depends only on the seed, and not on the range or the number of workers. */
 export function variantOf(mix: Mix, seed: number): Variant {
   return Prng.stream(seed, 'variant').pick(mix);
 }

@@ -6,7 +6,10 @@ import type { SimResult } from '../../verify/sim/simulator.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError } from '../terminal/report.ts';
 
-/** Returns false and writes nothing if the run has no linearizability violation. */
+/**
+ * Writes the HTML page that explains a run's violation. Returns false and writes nothing if the run has no linearizability
+ * violation.
+ */
 export function writePage(path: string, { violation }: SimResult): boolean {
   const explanation = violation?.explanation;
   if (explanation === undefined) return false;

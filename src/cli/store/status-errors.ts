@@ -8,7 +8,7 @@ import type { StatusResponse } from '../../etcd/api/maintenance.ts';
 /** An alarm that blocks writes has a colon. That of diverged stores has a space, and blocks none. */
 const ALARM = /\balarm([: ])([A-Z]+)/;
 
-/** Without the error that repeats the field `leader`. */
+/** The errors in a status, without the one that repeats the field `leader`. */
 export function errorsOf({ errors }: StatusResponse): string[] {
   return errors.filter(text => text !== etcdErrors.noLeader.text);
 }

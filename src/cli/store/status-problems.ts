@@ -8,7 +8,7 @@ import { printable } from '../terminal/table.ts';
 
 const WRAP_COLUMNS = 100;
 
-/** Problems that differ only in their subject share one explanation. */
+/** Formats the problems for the terminal. Problems that differ only in their subject share one explanation. */
 export function formatProblems(problems: readonly Problem[], style: Style): string {
   const names = [...new Set(problems.map(({ name, meaning }) => name + meaning))];
   const groups = names.map(key => problems.filter(({ name, meaning }) => name + meaning === key));

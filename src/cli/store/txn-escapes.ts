@@ -12,7 +12,7 @@ const CONTROLS: Readonly<Record<string, number>> = { a: 7, b: 8, t: 9, n: 10, v:
 /** These stand for themselves after a backslash, in Go, JSON or the shell. */
 const LITERALS = '\\"\'/$` ';
 
-/** Returns bytes, because `\xff` is not text. Throws an Error for an unknown escape. */
+/** Resolves the escapes in a word. Returns bytes, because `\xff` is not text. Throws an Error for an unknown escape. */
 export function unescapeWord(word: string): Uint8Array {
   // No escape is shorter than its value.
   const bytes = Buffer.alloc(Buffer.byteLength(word));

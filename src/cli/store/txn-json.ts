@@ -12,7 +12,7 @@ const RELATIONS: readonly string[] = ['=', '!=', '<', '>'] satisfies Relation[];
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Throws an Error that names the place, as in `success[0].put`. */
+/** Parses a transaction in JSON. Throws an Error that names the place, as in `success[0].put`. */
 export function parseTxnJson(text: string): TxnRequest {
   let root: unknown;
   try {

@@ -71,7 +71,7 @@ export function comparison(
   }
 }
 
-/** Throws a TxnTextError. */
+/** Parses a transaction in text form. Throws a TxnTextError. */
 export function parseTxnText(text: string): TxnRequest {
   const sections: { line: number; text: string }[][] = [[], [], []];
   let section = 0;

@@ -9,8 +9,9 @@ import { formatReport, usageError } from './report.ts';
 const STORING = ['put', 'append', 'sql', 'user', 'role', 'member'];
 
 /**
- * Returns false if the command must not run. A real U+FFFD passes, because a repair of such text needs it. It gets a warning,
- * because only Linux shows the bytes, and a launcher such as npx has already replaced them.
+ * Checks the arguments for bytes that are not UTF-8. Returns false if the command must not run. A real U+FFFD passes,
+ * because a repair of such text needs it. It gets a warning, because only Linux shows the bytes, and a launcher such as npx
+ * has already replaced them.
  */
 export function checkArgumentBytes(args: readonly string[], stderr: CliStream): boolean {
   const suspects = args.filter(arg => arg.includes('\ufffd'));

@@ -11,7 +11,7 @@ export interface Credentials {
   readonly auth?: ClientAuth | undefined;
 }
 
-/** Opens no connection yet. Throws a CliError if an endpoint is malformed. */
+/** Creates a client, which opens no connection yet. Throws a CliError if an endpoint is malformed. */
 export function connect(
   endpoints: readonly string[],
   deadlineMs: number,

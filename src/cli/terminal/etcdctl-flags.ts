@@ -15,7 +15,10 @@ const RENAMED = new Map([
 const WITHOUT_EFFECT = ['--dial-timeout', '--keepalive-time', '--keepalive-timeout'];
 const PASSWORD = '--password';
 
-/** Leaves the arguments after `--` alone, and a flag that lacks its value, which the parser then refuses. */
+/**
+ * Translates etcdctl's flags to Kontiki's. Leaves the arguments after `--` alone, and a flag that lacks its value, which the
+ * parser then refuses.
+ */
 export function translateEtcdctlFlags(given: readonly string[]): Translated {
   const args: string[] = [];
   let password: string | undefined;

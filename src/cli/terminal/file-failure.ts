@@ -26,7 +26,7 @@ const REASONS: Readonly<Record<string, readonly [why: string, next: string]>> = 
 /** System calls whose errors carry no path. */
 const ON_OPEN_FILES: readonly string[] = ['read', 'write', 'fsync', 'fdatasync', 'close', 'uv_cwd'];
 
-/** Returns null if the error is not a file system error. */
+/** Describes a file system error and the next step; null for any other error. */
 export function fileFailure(
   error: unknown,
 ): { readonly what: string; readonly next: string } | null {

@@ -8,7 +8,7 @@ import { fileFailure } from './file-failure.ts';
 import { styleFor } from './style.ts';
 import { printable } from './table.ts';
 
-/** `asked`, `why`, `next`: a label and its lines. */
+/** One part of a report: a label such as `asked`, `why` or `next`, and its lines. */
 export type Detail = readonly [label: string, lines: readonly string[]];
 
 export interface Report {
@@ -34,7 +34,7 @@ export function usageError(headline: string, next: readonly string[] = []): CliE
 
 const LABEL_CHARS = 7;
 
-/** Whole lines, without colours. */
+/** Formats a report as whole lines, without colours. */
 export function formatReport({ headline, details }: Report, paintMark = (mark: string) => mark) {
   const lines = [`${paintMark('✗')} ${headline}`];
   for (const [label, texts] of details) {

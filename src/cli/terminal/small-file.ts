@@ -1,7 +1,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { formatBytes } from './values.ts';
 
-/** Stops reading at the limit, so the path may also name a pipe or a device. */
+/** Reads a file of limited size. It stops at the limit, so the path may also name a pipe or a device. */
 export function readSmallFile(path: string, bytesMax: number): Uint8Array {
   const buffer = Buffer.allocUnsafe(bytesMax + 1);
   const descriptor = openSync(path, 'r');

@@ -22,7 +22,7 @@ export const tlsFlags = {
   key: fileFlag('Private key for --cert [or KONTIKI_KEY]'),
 } as const;
 
-/** Returns undefined if no TLS option is set. Throws a CliError. */
+/** The client's TLS credentials, from the flags and variables. Returns undefined if no TLS option is set. Throws a CliError. */
 export function tlsOf(flags: TlsFlags, env: Environment): ClientTls | undefined {
   const files = NAMES.map(name => {
     const variables = [`KONTIKI_${name.toUpperCase()}`, `ETCDCTL_${name.toUpperCase()}`];

@@ -14,7 +14,7 @@ export const userFlags = {
   user: option(String, 'NAME[:PASSWORD]', 'Sign in [or KONTIKI_USER, with KONTIKI_PASSWORD]'),
 } as const;
 
-/** Undefined when no user is named. Throws a CliError. */
+/** The user's credentials, from the flags and variables. Undefined when no user is named. Throws a CliError. */
 export function authOf(flags: UserFlags, env: Environment): ClientAuth | undefined {
   const user = flags.user || env['KONTIKI_USER'] || env['ETCDCTL_USER'];
   if (!user) return undefined;

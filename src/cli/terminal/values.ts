@@ -19,7 +19,7 @@ export function parseDuration(text: string, hoursMax = DURATION_MAX_HOURS): numb
   return Math.round(ms);
 }
 
-/** `2 s`, `500 ms`, `1.5 s` */
+/** Formats a duration like `2 s`, `500 ms` or `1.5 s`. */
 export function formatDuration(ms: number): string {
   if (ms < 1000) return `${Math.round(ms)} ms`;
   return `${Number((ms / 1000).toFixed(1))} s`;
@@ -40,7 +40,7 @@ export function parsePort(text: string): number {
   return port;
 }
 
-/** Ids of leases and members are written in hexadecimal. */
+/** Parses the id of a lease or member, which is written in hexadecimal. */
 export function parseId(text: string): bigint {
   if (!/^(0x)?[0-9a-f]{1,16}$/i.test(text)) {
     throw new Error('an id is a hexadecimal number of up to 16 digits');
@@ -57,14 +57,14 @@ export function formatLease(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);
 }
 
-/** `88,412` */
+/** Formats a count like `88,412`. */
 export function formatCount(value: number): string {
   return String(value).replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
 const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 
-/** `212 MiB`, `20.5 KiB` */
+/** Formats a size like `212 MiB` or `20.5 KiB`. */
 export function formatBytes(bytes: number): string {
   let value = bytes;
   let unit = 0;
@@ -77,7 +77,7 @@ export function formatBytes(bytes: number): string {
 
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Null if the bytes are not UTF-8. */
+/** Decodes UTF-8; null if the bytes are not valid. */
 export function utf8OrNull(bytes: Uint8Array): string | null {
   try {
     return strict.decode(bytes);

@@ -7,7 +7,7 @@ export interface UserAddOptions {
   noPassword: boolean;
 }
 
-/** As stored; the password is a hash. */
+/** A user as it is stored. The password is a hash. */
 export interface User {
   name: Uint8Array;
   password: Uint8Array;

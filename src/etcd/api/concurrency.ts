@@ -21,7 +21,7 @@ export interface CampaignResponse {
   leader: LeaderKey | null;
 }
 
-/** Also the request of Observe. */
+/** The request of Leader and of Observe. */
 export interface LeaderRequest {
   name: Uint8Array;
 }

@@ -69,7 +69,7 @@ export interface DeleteRangeResponse {
   prevKvs: KeyValue[];
 }
 
-/** null: the client sent an operation of no known kind. */
+/** One operation of a transaction; null if the client sent one of no known kind. */
 export type RequestOp =
   | { kind: 'range'; range: RangeRequest }
   | { kind: 'put'; put: PutRequest }
@@ -90,7 +90,7 @@ export type CompareResult = (typeof CompareResult)[keyof typeof CompareResult];
 export const CompareTarget = { VERSION: 0, CREATE: 1, MOD: 2, VALUE: 3, LEASE: 4 } as const;
 export type CompareTarget = (typeof CompareTarget)[keyof typeof CompareTarget];
 
-/** null stands for 0 or empty bytes. The kind may disagree with `Compare.target`, which decides. */
+/** The operand of a comparison. null stands for 0 or empty bytes. The kind may disagree with `Compare.target`, which decides. */
 export type CompareTargetUnion =
   | { kind: 'version'; version: number }
   | { kind: 'createRevision'; createRevision: number }

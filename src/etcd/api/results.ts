@@ -2,7 +2,10 @@
 // encoded form in which they are stored. An encoder of results.codec copies those bytes; a KeyValue
 // is encoded once, when it is written.
 
-/** `revision` is the header's revision of the answer, at top level and inside a transaction. */
+/**
+ * The result of a range, with its keys and values still encoded. `revision` is the header's revision of the answer, at top
+ * level and inside a transaction.
+ */
 export interface RangeResult {
   revision: number;
   encodedKvs: Uint8Array[];

@@ -44,7 +44,7 @@ export function encodeTxnRequest(m: TxnRequest, w: ProtoWriter): void {
   w.messages(1, m.compare, encodeCompare);
 }
 
-/** Two messages hold an operation, one a comparison. */
+/** Decodes a TxnRequest of at most `messagesMax` nested messages. An operation counts as two, and a comparison as one. */
 export function decodeTxnRequest(
   source: Uint8Array | ProtoReader,
   messagesMax = TXN_MESSAGES_MAX,

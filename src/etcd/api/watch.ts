@@ -21,7 +21,7 @@ export interface WatchCreateRequest {
   fragment: boolean;
 }
 
-/** null: a request of no known kind. */
+/** A request on a watch stream; null if it is of no known kind. */
 export type WatchRequest =
   | { kind: 'create'; create: WatchCreateRequest }
   | { kind: 'cancel'; cancel: WatchCancelRequest }

@@ -47,7 +47,7 @@ export class Metadata {
   }
 }
 
-/** gRPC peers may leave base64 padding out, so both forms are read. */
+/** Decodes base64; undefined for invalid text. gRPC peers may leave base64 padding out, so both forms are read. */
 export function decodeBase64(text: string): Uint8Array | undefined {
   if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return undefined;
   const digits = text.replaceAll('=', '');

@@ -12,7 +12,7 @@ const SLAB_BYTES = 64 * 1024;
 /** Larger records get a buffer of their own, so that one of them never pins a slab of others. */
 const SLAB_RECORD_BYTES_MAX = 1024;
 
-/** Bytewise, a prefix before its extensions: the order of keys everywhere in the store. */
+/** Compares bytewise, a prefix before its extensions. That is the order of keys everywhere in the store. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shorter = Math.min(a.length, b.length);
   for (let i = 0; i < shorter; i++) {

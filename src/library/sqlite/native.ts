@@ -93,7 +93,10 @@ export function resultCodeOf(error: unknown): number | null {
   return isOfVirtualTable(error) ? SQLITE_ERROR : errcode & 0xff;
 }
 
-/** Such an error may depend on the layout of an index, which differs between nodes. */
+/**
+ * Whether an error may come from a virtual table. Such an error may depend on the layout of an index, which differs between
+ * nodes.
+ */
 export function isOfVirtualTable(error: unknown): boolean {
   const { errcode = 0 } = (error ?? {}) as { readonly errcode?: number };
   return errcode === CORRUPT_VIRTUAL_TABLE || SELF_CONFLICTS.includes(errcode & 0xff);

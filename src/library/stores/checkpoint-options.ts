@@ -6,7 +6,7 @@ import type { LogIndex } from '../../core/engine/raft/types.ts';
 import type { Backup, BackupSaveOptions, BackupStore } from '../node/backups/options.ts';
 import { builtInLoadOf } from './store-identity.ts';
 
-/** Checkpoints are ordered by generation, then by index. Each bootstrap begins a higher generation. */
+/** The version of a checkpoint. Checkpoints are ordered by generation, then by index. Each bootstrap begins a higher generation. */
 export interface CheckpointVersion {
   readonly generation: number;
   readonly index: LogIndex;
@@ -129,7 +129,7 @@ export function checkService(stored: string | undefined, own: string | undefined
   );
 }
 
-/** Throws INVALID_OPTION. */
+/** Throws INVALID_OPTION for invalid checkpoint settings. */
 export function checkCheckpointSettings(settings: CheckpointSettings): void {
   if (typeof settings !== 'object' || settings === null)
     throw wrongValue('checkpoint', settings, 'an object: { store: backupDirectory(path) }');

@@ -13,9 +13,12 @@ export type JournalMethods = Pick<
   | 'takeMessages'
 >;
 
-/** One call of loadJournal() returns no more records once it has this many, or this size. */
+/** The limits of one call of loadJournal(), which returns no more records once it has this many, or this size. */
 export const JOURNAL_PAGE = { records: 2000, bytes: 4 * 1024 * 1024 };
-/** A message that nobody has taken for this long was meant for a process that has ended. */
+/**
+ * The time for which a store keeps a message. A message that nobody has taken for this long was meant for a process that has
+ * ended.
+ */
 export const MESSAGE_KEPT_MS = 600_000;
 /** The number of states that the package's stores keep from saveAside(). */
 export const ASIDE_KEPT = 10;

@@ -7,7 +7,7 @@ export function notPerformed<E>(error: E): E {
   return error;
 }
 
-/** False for all errors of the application's own store. */
+/** Whether a store's error proves that the call had no effect. False for all errors of the application's own store. */
 export function wasNotPerformed(error: unknown): boolean {
   return error instanceof Error && ERRORS.has(error);
 }

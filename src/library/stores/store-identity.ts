@@ -13,7 +13,10 @@ export function withIdentity<Store extends { load: unknown; loadJournal?: object
   return Object.assign(store, { [KEY]: identity });
 }
 
-/** Undefined for a store of the application's own. The result may contain a password. */
+/**
+ * A text that identifies the place of a built-in store. Undefined for a store of the application's own. The result may
+ * contain a password.
+ */
 export function identityOf(store: object): string | undefined {
   return (store as { [KEY]?: () => string | undefined })[KEY]?.();
 }

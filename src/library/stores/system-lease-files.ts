@@ -81,7 +81,7 @@ export async function subdirectory(dir: string, name: string): Promise<string> {
   return join(dir, name);
 }
 
-/** Empty if the subdirectory is missing. */
+/** The names in a subdirectory; empty if it is missing. */
 export async function listSubdirectory(dir: string, name: string): Promise<string[]> {
   try {
     return await readdir(join(dir, name));

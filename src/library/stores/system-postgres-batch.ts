@@ -6,13 +6,13 @@
 import { notPerformed } from './not-performed.ts';
 import type { Row } from './system-postgres-queue.ts';
 
-/** In the order in which they take locks, which is the same in all processes. */
+/** The subjects of statements, in the order in which they take locks. That is the same in all processes. */
 export const SUBJECTS = ['lease', 'journal', 'messages'] as const;
 
 /** Stands for the `data` of a statement. */
 export const PAYLOAD = '\\payload';
 
-/** Its text is ASCII, and has no backslash but that of PAYLOAD. */
+/** One SQL statement of a batch. Its text is ASCII, and has no backslash but that of PAYLOAD. */
 export interface Statement {
   readonly subject: (typeof SUBJECTS)[number];
   /** Statements that run first, each with a semicolon. They return no rows. */
@@ -38,7 +38,10 @@ const BLOCK = `DO $$ DECLARE statement text; result json; results json[] := '{}'
   PERFORM set_config('kontiki.results', to_json(results)::text, false);
 END $$`;
 
-/** The results are sent after the commit: a process that pauses before it has read a large one must hold no lock. */
+/**
+ * The SQL text that runs the statements as one batch. The results are sent after the commit: a process that pauses before it
+ * has read a large one must hold no lock.
+ */
 export function batchSql(settings: string, statements: readonly Statement[]): string {
   const payloads = statements.flatMap(({ data }, i) =>
     data ? `, set_config('kontiki.data${i}', '${base64(data)}', true) IS NULL` : [],

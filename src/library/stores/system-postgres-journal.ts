@@ -5,7 +5,7 @@ import { checkJournalRecord, JOURNAL_PAGE, type JournalMethods } from './common.
 import { PAYLOAD, type Statement } from './system-postgres-batch.ts';
 import type { Row } from './system-postgres-queue.ts';
 
-/** A stored format. */
+/** The definition of the journal's table, which is a stored format. */
 export const JOURNAL_TABLES = {
   kontiki_journal:
     'service text, sequence bigint, data bytea NOT NULL, PRIMARY KEY (service, sequence)',
@@ -25,7 +25,10 @@ export const INSUFFICIENT_PRIVILEGE = '42501';
 /** The first key of the advisory lock, "Kont" in ASCII. It keeps the lock apart from the application's. */
 const LOCK_CLASS = 0x4b6f6e74;
 
-/** With the statistics of a table that was nearly empty, the planner would read all its rows, also the dead ones. */
+/**
+ * The settings that make PostgreSQL use an index. With the statistics of a table that was nearly empty, the planner would
+ * read all its rows, also the dead ones.
+ */
 export const BY_INDEX = 'SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;';
 
 export function journalMethods({ prefix, service, run, slowly }: TableAccess): JournalMethods {

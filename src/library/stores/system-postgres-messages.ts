@@ -7,7 +7,10 @@ import { checkMailbox, MESSAGE_KEPT_MS } from './common.ts';
 import { PAYLOAD } from './system-postgres-batch.ts';
 import { BY_INDEX, DATA, dataOf, type TableAccess } from './system-postgres-journal.ts';
 
-/** A stored format. The table is not logged: a crash of the database empties it, and the calls in it time out. */
+/**
+ * The definition of the table of messages, which is a stored format. The table is not logged: a crash of the database
+ * empties it, and the calls in it time out.
+ */
 export const MESSAGE_TABLES = {
   kontiki_messages:
     'service text, mailbox text, id uuid, sent_at timestamptz NOT NULL DEFAULT clock_timestamp(), data bytea NOT NULL, PRIMARY KEY (service, mailbox, id)',

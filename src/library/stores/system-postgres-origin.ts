@@ -16,7 +16,10 @@ function originKey(service: string): string {
   return `${service}\norigin`;
 }
 
-/** Called in the transaction that has saved a checkpoint. A running cluster thereby follows its database to a new server. */
+/**
+ * Records the database in which the service's checkpoint was saved. Called in the transaction that has saved a checkpoint. A
+ * running cluster thereby follows its database to a new server.
+ */
 export async function recordOrigin(query: Query, prefix: string, service: string): Promise<void> {
   await query(
     `INSERT INTO ${prefix}kontiki_leases AS stored VALUES ($1, 1, $2)

@@ -99,7 +99,10 @@ export class SchemaLocator implements TableLocator {
   }
 }
 
-/** A stored format. It is never `kontiki`, which a role of that name would have first on its search path. */
+/**
+ * The name of an environment's own schema, which is a stored format. It is never `kontiki`, which a role of that name would
+ * have first on its search path.
+ */
 export function ownSchemaOf(environment: string): string {
   if (/^[\w-]{1,55}$/.test(environment)) return `kontiki_${environment}`;
   const hash = createHash('sha256').update(environment).digest('hex').slice(0, 12);

@@ -390,8 +390,9 @@ function fromPrimary([first, ...rows]: readonly Row[]): Row[] {
 }
 
 /**
- * A message of several statements can't have parameters. Neither form needs escaping under any server setting.
- * convert_from() returns the collation "C", under which PostgreSQL would not use the index and read the whole table.
+ * Writes a text as an SQL literal, plain or in hexadecimal. A message of several statements can't have parameters. Neither
+ * form needs escaping under any server setting. convert_from() returns the collation "C", under which PostgreSQL would not
+ * use the index and read the whole table.
  */
 export function literal(text: string): string {
   if (/^[ -~]*$/.test(text) && !/['\\]/.test(text)) return `'${text}'::text`;

@@ -70,7 +70,7 @@ export interface AdminCalls {
   'transfer-leader': { args: { member: string }; answer: MemberName & { hasMoved: boolean } };
 }
 
-/** An integer beyond 2^53 is given in decimal, and a BLOB in hexadecimal. */
+/** An SQL value in JSON. An integer beyond 2^53 is given in decimal, and a BLOB in hexadecimal. */
 export type SqlCell =
   null | number | string | { readonly integer: string } | { readonly hex: string };
 

@@ -3,7 +3,7 @@
 import type { Actions, AdminCalls, Reads } from './api.ts';
 import { ApiError } from './source.ts';
 
-/** A key travels in the query string, and Node accepts 16 KiB of headers. */
+/** The size limit of a key in the console. A key travels in the query string, and Node accepts 16 KiB of headers. */
 export const KEY_BYTES_MAX = 4096;
 export const VALUE_BYTES_MAX = 256 * 1024;
 const TEXT_LENGTH_MAX = 1024;
@@ -109,7 +109,7 @@ export const ADMIN_PARAMETERS: ParameterTable<AdminCalls> = {
   'transfer-leader': { member: TEXT },
 };
 
-/** Ignores unknown arguments, which a newer page or command line may send. */
+/** Checks a call's arguments against its parameters. Ignores unknown arguments, which a newer page or command line may send. */
 export function checkArguments(parameters: Parameters, given: unknown): object {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw new ApiError('BAD_REQUEST', 'The body must be a JSON object.');

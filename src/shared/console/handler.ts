@@ -12,13 +12,13 @@ import { pagePolicy, refuseCrossSite, responseHeaders } from './browser-policy.t
 import { consolePage } from './page.ts';
 import { ApiError, type ConsoleRequest, type ConsoleResponse } from './source.ts';
 
-/** Room for the largest key and value in base64. */
+/** The size limit of a request's body, with room for the largest key and value in base64. */
 export const BODY_BYTES_MAX = 384 * 1024;
 const BODY_TIMEOUT_MS = 10_000;
-/** Applies to each lane. A further request is answered with BUSY. */
+/** The most requests in progress in each lane. A further request is answered with BUSY. */
 export const IN_FLIGHT_MAX = 32;
 
-/** Never rejects. The response to a HEAD request has an empty body. */
+/** Answers a request to the console, and never rejects. The response to a HEAD request has an empty body. */
 export type ConsoleHandler = (request: ConsoleRequest) => Promise<ConsoleResponse>;
 
 export interface HandlerOptions {

@@ -138,7 +138,10 @@ export interface Succession {
   readonly step: string | undefined;
 }
 
-/** @param succession Null if all members could run the application. */
+/**
+ * The problems of an application under `kontiki run`.
+ * @param succession Null if all members could run the application.
+ */
 export function applicationProblems(
   context: ProblemContext,
   status: ApplicationStatus,

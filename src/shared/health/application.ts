@@ -54,7 +54,7 @@ export interface FailedStart {
   readonly at: number;
 }
 
-/** It is stored as JSON too. */
+/** The last failure of a release. It is stored as JSON too. */
 export interface ReleaseFailure extends FailedStart {
   /** The number of this release's failures. */
   readonly count: number;

@@ -4,7 +4,10 @@ import type { ReceivedStatus, StatementCost } from '../../core/base/member-statu
 
 const LISTED_MAX = 5;
 
-/** Adds up those with the same text. Runs are ordered by their total time, and holds by the longest one. */
+/**
+ * The costly SQL statements of all members, added up by their text. Runs are ordered by their total time, and holds by the
+ * longest one.
+ */
 export function costlyStatements(statuses: readonly ReceivedStatus[]): StatementCost[] {
   const sums = new Map<string, StatementCost>();
   for (const one of statuses.flatMap(({ status }) => status.statements ?? [])) {

@@ -9,7 +9,10 @@ export const HEALTH_METRIC = {
   help: 'The impact of each problem: 0 absent, 1 warning, 2 degraded, 3 impaired, 4 unavailable.',
 } as const;
 
-/** @param problems The worst first. */
+/**
+ * The level of each possible problem: 0 if it is absent, and otherwise higher with its impact.
+ * @param problems The worst first.
+ */
 export function levelsOf(
   kind: ProblemContext['kind'],
   problems: readonly Problem[],

@@ -98,10 +98,16 @@ export interface Problem {
   readonly command: string | null;
 }
 
-/** `fragile`: works, but cannot lose another voter. `impaired`: has a quorum, but takes no writes or has diverged. */
+/**
+ * The cluster's ability to work and to survive a failure. `fragile`: works, but cannot lose another voter. `impaired`: has a
+ * quorum, but takes no writes or has diverged.
+ */
 export type ClusterState = 'healthy' | 'fragile' | 'impaired' | 'unavailable';
 
-/** `degraded`: a member or link has failed, or the cluster is impaired. `unavailable`: this member knows no leader. */
+/**
+ * The health of the whole cluster. `degraded`: a member or link has failed, or the cluster is impaired. `unavailable`: this
+ * member knows no leader.
+ */
 export type ClusterHealth = 'healthy' | 'degraded' | 'unavailable';
 
 export interface Verdict {

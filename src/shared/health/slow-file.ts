@@ -9,7 +9,10 @@ import { shellWord } from '../../core/base/shell-word.ts';
  */
 const READABLE_LOG = /^([\w. -]+\/)*logs?\/[a-z][\w. -]*\.log$/i;
 
-/** It has a ready --ignore only for a log for people, because an operator may paste the flag without a second thought. */
+/**
+ * The advice for a file that is slow to replicate. It has a ready --ignore only for a log for people, because an operator
+ * may paste the flag without a second thought.
+ */
 export function slowFileStep(path: string): string {
   const sqlite = sqliteFileOf(path);
   if (sqlite !== null)

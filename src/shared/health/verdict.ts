@@ -33,7 +33,10 @@ const SENTENCES: Partial<Record<ProblemName, string>> = {
   LEASE_EXPIRED: 'Writes wait: the lease in the checkpoint store has expired.',
 };
 
-/** @param canLoseMax A limit that does not come from the quorum. */
+/**
+ * Judges the cluster by its voters and its problems.
+ * @param canLoseMax A limit that does not come from the quorum.
+ */
 export function verdictOf(
   voters: readonly Voter[],
   found: readonly Problem[],
@@ -57,7 +60,10 @@ export function verdictOf(
   return { ...verdict, state, sentence: workingSentence(verdict) };
 }
 
-/** A standby is no outage, even if its own calls fail, because the cluster which holds the lease is running. */
+/**
+ * The verdict of a standby. A standby is no outage, even if its own calls fail, because the cluster which holds the lease is
+ * running.
+ */
 export function standbyVerdict(problems: readonly Problem[]): Verdict {
   return {
     ...verdictOf([], problems),

@@ -2,7 +2,7 @@
 // All checkers in this folder read this format, so a workload is recorded once and can be given to any of them.
 
 /**
- * `ok`: the client got the answer. `failed`: it certainly had no effect. `unknown`: it may have
+ * The outcome of an operation. `ok`: the client got the answer. `failed`: it certainly had no effect. `unknown`: it may have
  * taken effect at any time after the call, even after the client gave up, or never.
  */
 export type Outcome = 'ok' | 'failed' | 'unknown';

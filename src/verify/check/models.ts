@@ -32,7 +32,7 @@ export type RegisterInput =
   | { readonly kind: 'write'; readonly value: RegisterValue }
   | { readonly kind: 'cas'; readonly from: RegisterValue; readonly to: RegisterValue };
 
-/** `value` answers a read; `swapped` answers a compare-and-set. */
+/** The answer to an operation on a register. `value` answers a read; `swapped` answers a compare-and-set. */
 export interface RegisterOutput {
   readonly value?: RegisterValue | undefined;
   readonly swapped?: boolean | undefined;

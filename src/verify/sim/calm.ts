@@ -19,7 +19,7 @@ const ELECTION_TIMEOUTS = 10;
 const IDLE_US = 3_000_000;
 
 /**
- * A run is calm if it has no faults, and its slowest link and disk are much faster than an election timeout. Low
+ * Whether a run is calm: it has no faults, and its slowest link and disk are much faster than an election timeout. Low
  * bandwidth (`narrow`) does not count as a fault: it must not depose a leader that makes progress.
  */
 export function isCalm({ classes, delayMs, syncMs, electionTicks, tickMs, turnUs }: Plan): boolean {

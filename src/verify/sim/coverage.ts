@@ -5,9 +5,9 @@ import type { SweepSummary } from './sweep.ts';
 import { FAULT_CLASSES, NODE_FAULT_CLASSES, type Stack } from './types.ts';
 
 /**
- * By then everything here has been seen several times, if it can still happen at all. The rarest,
- * `refusedLoss`, comes once in five hundred seeds. `shortWrite` is left out: the log writes into space
- * that its files have already, so a full disk hardly ever cuts one of its writes.
+ * The number of seeds from which a sweep counts as long. By then everything here has been seen several times, if it can
+ * still happen at all. The rarest, `refusedLoss`, comes once in five hundred seeds. `shortWrite` is left out: the log writes
+ * into space that its files have already, so a full disk hardly ever cuts one of its writes.
  */
 export const LONG_SWEEP_SEEDS = 5000;
 

@@ -46,7 +46,10 @@ const PROPOSE_US = 500_000;
 /** After this pause, any change that was in flight has reached a log or is lost. */
 const FREEZE_US = 100_000;
 
-/** A node that has failed closes its files before it is started again, which a slow disk holds up. */
+/**
+ * Whether a node runs, and its disk is fast enough for an election. A node that has failed closes its files before it is
+ * started again, which a slow disk holds up.
+ */
 export function canElect(report?: Pick<DriverReport, 'state' | 'persistOldestMs'>): boolean {
   return report?.state === 'running' && report.persistOldestMs < WRITE_MS_MAX;
 }

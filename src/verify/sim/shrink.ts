@@ -38,7 +38,7 @@ const SEEDS_ELSEWHERE = 150;
 /** A run needs no more shortening once its violation comes after this share of its duration. */
 const SHORT_ENOUGH = 0.9;
 
-/** The run must fail; throws a RangeError when it does not. */
+/** Simplifies a failing run. Throws a RangeError if the run does not fail. */
 export async function shrink(start: SimulateOptions, how: ShrinkOptions): Promise<Shrunk> {
   const shrinker = new Shrinker(how);
   const first = await shrinker.run(start);

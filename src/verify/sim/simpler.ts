@@ -53,7 +53,10 @@ export const SIMPLER: readonly Simpler[] = [
   plan => smaller(plan, 'keys', 1),
 ];
 
-/** Servers ignore most other settings, and their episodes are drawn from the other classes. */
+/**
+ * The steps that simplify a plan of servers. Servers ignore most other settings, and their episodes are drawn from the other
+ * classes.
+ */
 export const SIMPLER_SERVERS: readonly Simpler[] = [
   plan => smaller(plan, 'nodes', 1),
   plan => smaller(plan, 'nodes', 3),

@@ -7,7 +7,7 @@ const LABEL = 20;
 const LINE = 100;
 const COUNT = 13;
 
-/** `cpuMinutes` as the caller measured it. */
+/** Formats the summary of a sweep. The caller measures `cpuMinutes`. */
 export function summaryText(summary: SweepSummary, cpuMinutes: number): string {
   const hours = summary.simulatedMs / 3_600_000;
   const perMinute = cpuMinutes > 0 ? hours / cpuMinutes : 0;

@@ -13,7 +13,7 @@ export function stepLine(
   return `${JSON.stringify({ timeMs, ...sent, ...event, ...(down.length > 0 && { down }) })}\n`;
 }
 
-/** Returns an empty string for a run without a violation. */
+/** The JSON line for a violation; empty for a run without one. */
 export function verdictLine(violation: Violation | null): string {
   if (violation === null) return '';
   const { timeMs, property, message } = violation;

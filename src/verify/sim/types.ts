@@ -135,13 +135,17 @@ export const PLATFORM_FAULT_CLASSES = [
   'staleList',
   'lostMachines',
 ] as const;
-/** Runs servers too. Between two episodes, the operator restores earlier backups, twice and out of order. */
+/**
+ * The operator's fault class, which runs servers too. Between two episodes, the operator restores earlier backups, twice and
+ * out of order.
+ */
 export const OPERATOR_FAULT_CLASSES = ['restoreOnPurpose'] as const;
 /** Adds clients to a run of instances. They start, exit, crash, pause and are cut off (instances/scripts.ts). */
 export const CLIENT_FAULT_CLASSES = ['clientChurn'] as const;
 /**
- * With `reusedId` a follower is removed, emptied and added again under its id, while its earlier replies arrive late
- * (faults/reused-ids.ts). No seed draws it. It needs the stack `core`, and a plan without `held` and `clog`.
+ * A fault class for membership changes. With `reusedId` a follower is removed, emptied and added again under its id, while
+ * its earlier replies arrive late (faults/reused-ids.ts). No seed draws it. It needs the stack `core`, and a plan without
+ * `held` and `clog`.
  */
 export const MEMBER_FAULT_CLASSES = ['reusedId'] as const;
 export type FaultClass =
@@ -157,8 +161,8 @@ export type FaultClass =
   | (typeof NODE_FAULT_CLASSES)[number];
 
 /**
- * `core`: a small register machine over the driver. `kv`: the store on a Replica. `node`: KontikiNode as
- * users embed it, through its own API.
+ * The layers that a run simulates. `core`: a small register machine over the driver. `kv`: the store on a Replica. `node`:
+ * KontikiNode as users embed it, through its own API.
  */
 export type Stack = 'core' | 'kv' | 'node' | 'own';
 

@@ -13,7 +13,10 @@ export interface SampleOptions {
   beforeEnd?(): Promise<void>;
 }
 
-/** The same arguments give the same bytes. Like a real checkpoint, it can be read once. */
+/**
+ * Creates a checkpoint for testing a store. The same arguments give the same bytes. Like a real checkpoint, it can be read
+ * once.
+ */
 export function sampleCheckpoint(
   generation: number,
   index: number,

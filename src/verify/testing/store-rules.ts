@@ -163,7 +163,10 @@ export const LEASE_RULES: Readonly<Record<string, Rule>> = {
   },
 };
 
-/** A writer may throw under contention, and then its value may be stored or not. */
+/**
+ * Writes the values concurrently, and checks that at most one write wins. A writer may throw under contention, and then its
+ * value may be stored or not.
+ */
 export async function race<T>(
   values: readonly T[],
   write: (value: T, i: number) => Promise<boolean>,

@@ -40,12 +40,12 @@ const CALL_MS_MAX = 60_000;
 /** How long a call may wait in real time, with virtual time stopped, before a warning is emitted. */
 const STALL_WARN_MS = 1000;
 
-/** Without a state machine: for locks, elections, schedules and maps alone. */
+/** Starts a test cluster without a state machine, for locks, elections, schedules and maps alone. */
 export function testCluster(
   size: number,
   options?: WithoutMachine<TestClusterOptions<NoMachine>>,
 ): Promise<TestCluster<NoMachine>>;
-/** Resolves once the nodes have a leader. */
+/** Starts a cluster in virtual time, and resolves once the nodes have a leader. */
 export function testCluster<M extends AnyStateMachine, Promised = NotPromised>(
   size: number,
   options: TestClusterOptions<M> & { readonly machine: () => Synchronous<Promised> },

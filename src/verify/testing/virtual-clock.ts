@@ -127,7 +127,7 @@ export class VirtualClock implements Clock {
   }
 }
 
-/** Uniform in [0, 1), the same sequence for the same seed. */
+/** A generator of numbers that are uniform in [0, 1), with the same sequence for the same seed. */
 export function seededRandom(seed: number): () => number {
   let state = seed >>> 0;
   return () => {

@@ -4,7 +4,7 @@ import type { Clock } from '../../../core/base/clock.ts';
 import { RenewedGrant } from '../../../shared/coordination/locks/renewed-grant.ts';
 import { LockError } from './lock-error.ts';
 
-/** Kept alive until it is released or lost. */
+/** An etcd lease, which is kept alive until it is released or lost. */
 export interface Lease extends AsyncDisposable {
   /** Pass this as the `lease` option to attach a key to the lease. */
   readonly id: bigint;

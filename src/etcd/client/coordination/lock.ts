@@ -41,7 +41,7 @@ export interface LockOptions {
   readonly sharedWithEtcd3?: boolean;
 }
 
-/** Held until it is released or lost. */
+/** A distributed lock, which is held until it is released or lost. */
 export interface Lock extends AsyncDisposable {
   readonly name: string;
   /** The lock's key in the store. Use `when.held(lock)` to make a transaction conditional on holding the lock. */

@@ -21,7 +21,7 @@ export function handlerKey(handler: string): string {
   return lockNameOf(`@${keySegment(handler)}`);
 }
 
-/** A stored schedule is a JSON array, and any other schedule an object. */
+/** Whether a value belongs to a stored schedule. A stored schedule is a JSON array, and any other schedule an object. */
 export function isStoredValue(value: Uint8Array): boolean {
   return value[0] === '['.charCodeAt(0);
 }

@@ -14,7 +14,10 @@ import { KeepAlive } from './keep-alive.ts';
 import { checkMetadata } from './request-blocks.ts';
 
 const CONNECT_MS = 5000;
-/** etcd disconnects clients that ping more often than every 5 s. This interval yields a ping every 10 s. */
+/**
+ * The client's keep-alive interval. etcd disconnects clients that ping more often than every 5 s. This interval yields a
+ * ping every 10 s.
+ */
 export const KEEP_ALIVE_MS = 5000;
 const PENDING_CALLS_MAX = 100_000;
 
@@ -187,7 +190,7 @@ const UNTRUSTED_SERVER =
   "the server's certificate is not from a trusted CA, or an intermediate CA of its chain is missing";
 
 export const CERTIFICATE_REQUIRED = 'the server requires a client certificate';
-/** TLS 1.2 has one alert for both causes. Its code depends on the version of OpenSSL. */
+/** The text for a failed TLS handshake. TLS 1.2 has one alert for both causes. Its code depends on the version of OpenSSL. */
 export const HANDSHAKE_FAILURE =
   CERTIFICATE_REQUIRED + ', or shares no TLS cipher with this client';
 
@@ -215,7 +218,7 @@ function openSocket(address: string, options: ChannelOptions): Duplex {
   return connectTcp({ ...target, noDelay: true });
 }
 
-/** `host:port`, with brackets around an IPv6 host. Throws INVALID_ARGUMENT for anything else. */
+/** Parses `host:port`, with brackets around an IPv6 host. Throws INVALID_ARGUMENT for anything else. */
 export function parseAddress(address: string): { host: string; port: number } {
   const parts = /^(?:\[([0-9a-fA-F:.]+)\]|([^:[\]/\s]+)):(\d{1,5})$/.exec(address);
   const port = Number(parts?.[3] ?? 0);

@@ -96,7 +96,7 @@ function withTimeout(block: Uint8Array, deadlineMs: number): Uint8Array {
   return out.finish();
 }
 
-/** At most eight digits, in the finest unit that fits. */
+/** Formats a `grpc-timeout` header: at most eight digits, in milliseconds if that fits, and otherwise in seconds. */
 export function formatTimeout(ms: number): string {
   const whole = Math.max(1, Math.ceil(ms));
   if (whole <= 99_999_999) return whole + 'm';

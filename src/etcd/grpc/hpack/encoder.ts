@@ -9,7 +9,10 @@ import {
   STATIC_FIELDS,
 } from './table.ts';
 
-/** `index`: keep in the table. `never`: a secret, not to be stored by any hop. `plain`: changes each time. */
+/**
+ * The way in which HPACK may store a header field. `index`: keep in the table. `never`: a secret, not to be stored by any
+ * hop. `plain`: changes each time.
+ */
 export type Indexing = 'index' | 'plain' | 'never';
 
 const STATIC_BY_PAIR = new Map<string, number>();

@@ -8,7 +8,10 @@ export interface HeaderField {
   readonly size: number;
 }
 
-/** HPACK counts bytes; our strings hold one byte a character, so their lengths are the byte counts. */
+/**
+ * Creates a header field with its size. HPACK counts bytes; our strings hold one byte a character, so their lengths are the
+ * byte counts.
+ */
 export function headerField(name: string, value: string): HeaderField {
   return { name, value, size: name.length + value.length + 32 };
 }
@@ -35,7 +38,7 @@ export const STATIC_FIELDS: readonly HeaderField[] = Array.from(
   (_, i) => headerField(STATIC_PAIRS[2 * i]!, STATIC_PAIRS[2 * i + 1]!),
 );
 
-/** Indices 1..61 are static; 62 is the newest dynamic entry. */
+/** The number of entries in HPACK's static table. Indices 1..61 are static; 62 is the newest dynamic entry. */
 export const STATIC_COUNT = STATIC_FIELDS.length;
 export const DEFAULT_TABLE_BYTES = 4096;
 

@@ -39,7 +39,7 @@ const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = {
   n: 1e-6,
 };
 
-/** `fields` is null when the header list was over its limit. */
+/** Validates the headers of a request, and finds its method. `fields` is null when the header list was over its limit. */
 export function readRequestHead(
   fields: readonly HeaderField[] | null,
   methods: MethodTable,
@@ -118,7 +118,10 @@ function refuseCall(timeoutMs: number, encoding: string): Refusal | null {
   return refuse(200, Status.UNIMPLEMENTED, text);
 }
 
-/** Milliseconds; Infinity when absent, NaN when malformed. At most 8 digits, as the protocol says. */
+/**
+ * Parses a `grpc-timeout` header into milliseconds: Infinity when absent, NaN when malformed. It has at most 8 digits, as
+ * the protocol says.
+ */
 export function parseTimeout(text: string | undefined): number {
   if (text === undefined) return Number.POSITIVE_INFINITY;
   if (!/^\d{1,8}[HMSmun]$/.test(text)) return Number.NaN;

@@ -50,7 +50,10 @@ export function txnMessagesMax(opsMax: number): number {
   return MESSAGES_PER_OP * Math.max(opsMax, OPS_IN_ALL_MAX);
 }
 
-/** `opsMax` bounds the longest of the three lists; a nested transaction gets what is left of it. */
+/**
+ * Validates a transaction, and returns its error or null. `opsMax` bounds the longest of the three lists; a nested
+ * transaction gets what is left of it.
+ */
 export function checkTxn(request: TxnRequest, opsMax: number): ErrorStatus | null {
   const error = checkTxnShape(request, opsMax);
   if (error !== null) return error;

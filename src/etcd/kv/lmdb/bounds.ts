@@ -16,7 +16,7 @@ export type RecordCheck = (cursor: RecordCursor, key: Uint8Array) => Uint8Array;
 
 const neighbours = new Scratch();
 
-/** All keys are physical ones. The methods throw if they find damage. */
+/** Verifies the records next to a read or write, so that none is missed. All keys are physical ones. The methods throw if they find damage. */
 export class Bounds {
   readonly cursor: RecordCursor;
   /** The size of the values that were read since the caller last reset this. */

@@ -5,7 +5,7 @@ import type { Host } from '../../../core/base/host.ts';
 import { newerFormat, type Versions } from '../../../core/base/newer-data.ts';
 import { BackendError, type DiskProblem } from '../backend/backend.ts';
 
-/** By errno, or by LMDB's own negative code. */
+/** The disk problem for each errno, and for each of LMDB's own negative codes. */
 export const PROBLEMS: Readonly<Record<number, DiskProblem>> = {
   1: 'denied',
   13: 'denied',
@@ -28,7 +28,7 @@ export function openFailure(path: string, error: unknown): BackendError {
   return new BackendError(text, { cause: error, diskProblem: PROBLEMS[code!] ?? 'failed' });
 }
 
-/** `release`: the bytes that follow the version. */
+/** The error for a database in a newer format. `release` has the bytes that follow the version. */
 export function newerDatabase(
   path: string,
   versions: Versions,
@@ -38,7 +38,7 @@ export function newerDatabase(
   return new BackendError(text, { diskProblem: 'version' });
 }
 
-/** LMDB reports a full disk in several ways, so the disk itself is asked. */
+/** The error for a failed write to the database. LMDB reports a full disk in several ways, so the disk itself is asked. */
 export function writeFailure({ files }: Host, directory: string, cause: unknown): BackendError {
   if (cause instanceof DisplacedFile)
     return new BackendError(cause.message, { cause, diskProblem: 'failed' });

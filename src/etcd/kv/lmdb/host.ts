@@ -94,7 +94,7 @@ export interface DataTable extends WritableTable {
   getKeysCount(range: KeyRange): number;
 }
 
-/** Each move returns whether it has found a record. */
+/** A cursor over a table's records. Each move returns whether it has found a record. */
 export interface RecordCursor {
   /** Of the record that the last move has found. */
   readonly keyLength: number;

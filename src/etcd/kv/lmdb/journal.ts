@@ -39,7 +39,10 @@ export function positionChecksum(position: Uint8Array): Uint8Array {
   return blob.take()!;
 }
 
-/** @param checksum Undefined in a new database, and after an older release has opened the database. */
+/**
+ * Throws if the applied position does not match its checksum.
+ * @param checksum Undefined in a new database, and after an older release has opened the database.
+ */
 export function checkPosition(
   position: Uint8Array | undefined,
   checksum: Uint8Array | undefined,

@@ -14,7 +14,7 @@ import type { LmdbView } from './view.ts';
 
 export const POSITION_KEY = new TextEncoder().encode('position');
 const POSITION_BYTES = 16;
-/** Present if the undo journal is obsolete because its group of changes is complete. */
+/** A key that is present if the undo journal is obsolete, because its group of changes is complete. */
 export const VOID_KEY = new TextEncoder().encode('void');
 /** Changes that are handed to LMDB's thread in one turn: less than a millisecond. */
 const TURN_CHANGES_MAX = 1024;

@@ -21,7 +21,10 @@ export function sharedBufferWith(size: number): Uint8Array | null {
   return capacity > 0 && size <= capacity ? source : null;
 }
 
-/** Any read of a larger record makes lmdb replace its buffer, so call this when other code may have read. */
+/**
+ * Forgets the buffer that is shared with lmdb. Any read of a larger record makes lmdb replace its buffer, so call this when
+ * other code may have read.
+ */
 export function forgetSharedBuffer(): void {
   capacity = 0;
 }

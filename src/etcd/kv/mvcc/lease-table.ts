@@ -129,7 +129,7 @@ export function leaseOf(view: View, id: bigint): Lease | undefined {
   return bytes === undefined ? undefined : leaseFrom(id, bytes);
 }
 
-/** `bytes` is a value of the table LEASE. */
+/** Decodes a lease from a value of the table LEASE. */
 export function leaseFrom(id: bigint, bytes: Uint8Array): Lease {
   const [ttl, expiresAt] = decode(bytes);
   return { id, ttl, expiresAt };

@@ -25,8 +25,8 @@ function hasFilters(request: RangeRequest): boolean {
 }
 
 /**
- * A sort or a filter needs to see everything before the limit can cut. With a target and no order the
- * first keys up to the limit are sorted, as in etcd.
+ * The number of results that a range must collect. A sort or a filter needs to see everything before the limit can cut. With
+ * a target and no order the first keys up to the limit are sorted, as in etcd.
  */
 export function resultsWanted(request: RangeRequest): number {
   const { countOnly, limit, sortOrder, sortTarget } = request;

@@ -7,8 +7,8 @@ import { Code, type ErrorStatus } from '../../api/errors.ts';
 export const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * The text lacks the prefix of etcd's refusals, by which clients know that nothing was applied. The
- * code is the one that gRPC has for a message that is too large to be sent.
+ * The error for an applied request whose answer is too large. The text lacks the prefix of etcd's refusals, by which clients
+ * know that nothing was applied. The code is the one that gRPC has for a message that is too large to be sent.
  */
 export const ANSWER_TOO_LARGE: ErrorStatus = Object.freeze({
   code: Code.RESOURCE_EXHAUSTED,

@@ -21,7 +21,7 @@ export interface ImportedChange {
   readonly kv: KeyValue;
 }
 
-/** The caller commits the backend. */
+/** Fills a backend with imported changes and leases. The caller commits the backend. */
 export class StoreImport {
   readonly leases: LeaseTable;
   readonly #backend: Backend;

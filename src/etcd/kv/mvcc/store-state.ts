@@ -5,7 +5,7 @@ import { BackendError } from '../backend/backend.ts';
 import { RecordReader, type RecordWriter } from '../bytes.ts';
 import type { Revision } from './record.ts';
 
-/** In the table META. */
+/** The key of the store's state in the table META. */
 export const STATE_KEY: Uint8Array = new TextEncoder().encode('state');
 const RECORD_BYTES_MAX = 64;
 const RECORD_BYTES_MIN = 7;

@@ -22,6 +22,7 @@ export interface QueueLimits {
 }
 
 /**
+ * The state of a watcher.
  * - `live`: receives each change as it is made;
  * - `behind`: waits to read its missing changes from the history;
  * - `reading`: is reading them, possibly over several steps;

@@ -2,7 +2,7 @@
 
 import type { Host } from '../../../core/base/host.ts';
 
-/** bcrypt ignores the rest of a longer password. */
+/** The bytes of a password that count. bcrypt ignores the rest of a longer password. */
 export const PASSWORD_BYTES_MAX = 72;
 
 /** Hashes a password at a cost, or compares it with a hash. */

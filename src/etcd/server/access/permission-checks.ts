@@ -84,7 +84,7 @@ const KEYLESS: ReadonlySet<PermissionCheck> = new Set([
   requires.ownRole,
 ]);
 
-/** False for calls about users, roles, leases, members and maintenance. */
+/** Whether a permission check concerns keys. False for calls about users, roles, leases, members and maintenance. */
 export function namesKeys(check: PermissionCheck): boolean {
   return !KEYLESS.has(check);
 }

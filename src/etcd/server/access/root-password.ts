@@ -8,7 +8,7 @@ import { ConfigError } from '../config/config.ts';
 import type { Logger } from '../config/logger.ts';
 import { PASSWORD_BYTES_MAX } from './password-job.ts';
 
-/** Throws a ConfigError, whose message never contains the password. */
+/** Reads the root password from its file. Throws a ConfigError, whose message never contains the password. */
 export function readRootPassword(host: Host, file: string): string {
   const text = readText(host, file);
   const problem = problemOf(text);

@@ -30,7 +30,10 @@ export interface JwtCodec {
   ): Promise<{ readonly exp?: number; readonly [claim: string]: unknown } | null>;
 }
 
-/** A JWT's key outlives the cluster, but this claim does not: a restore changes the secret, and a recovery the id. */
+/**
+ * The claim that binds a JWT to this cluster. A JWT's key outlives the cluster, but this claim does not: a restore changes
+ * the secret, and a recovery the id.
+ */
 export function epochOf(cluster: number, secret: string): string {
   return sign(`cluster ${cluster}`, secret);
 }
@@ -44,7 +47,7 @@ export function simpleToken({ username, revision, exp }: Payload, secret: string
   return `${body}.${sign(`token ${body}`, secret)}`;
 }
 
-/** Returns null unless the token was signed with this secret. */
+/** Reads the claims of a simple token. Returns null unless it was signed with this secret. */
 export function readSimpleToken(token: string, secret: string): Payload | null {
   const [user = '', ...numbers] = token.split('.', 3);
   const [revision = 0, exp = 0] = numbers.map(text => Number.parseInt(text, 36));
@@ -65,7 +68,10 @@ export async function jwtOf(
   return codec.sign(payload, algorithm, signingKey);
 }
 
-/** Returns null unless the token was signed with this key and algorithm. Another program may have issued it. */
+/**
+ * Reads the claims of a JWT. Returns null unless the token was signed with this key and algorithm. Another program may have
+ * issued it.
+ */
 export async function readJwt(
   codec: JwtCodec,
   token: string,

@@ -25,7 +25,7 @@ export function backupFileName({ time, cluster, revision }: BackupName): string 
   return `kontiki-${stamp}-${cluster}-${revision}.db`;
 }
 
-/** Returns null for any other file. */
+/** Parses the name of a backup's file; null for any other file. */
 export function parseBackupName(name: string): BackupName | null {
   const [, year, month, day, hour, minute, second, cluster, revision] = NAME.exec(name) ?? [];
   const time = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);

@@ -14,7 +14,7 @@ export const ELEMENT_BYTES = 16;
 export const BUCKET_BYTES = 16;
 export const BUCKET_FLAG = 1;
 export const META_BYTES = 64;
-/** Pages 0 and 1 are the two copies of the meta. */
+/** The number of the freelist's page. Pages 0 and 1 are the two copies of the meta. */
 export const FREELIST_PAGE = 2;
 /** The SHA-256 of the database, which follows it in a snapshot. */
 export const CHECKSUM_BYTES = 32;
@@ -60,7 +60,7 @@ export function encodeMeta({ pageBytes, root, pages, txid }: Meta): Uint8Array {
   return bytes;
 }
 
-/** Returns null if the bytes are not a valid meta page. */
+/** Decodes a meta page; null if it is not valid. */
 export function decodeMeta(bytes: Uint8Array): Meta | null {
   const view = viewOf(bytes);
   if (view.getUint32(0, true) !== MAGIC || view.getUint32(4, true) !== VERSION) return null;

@@ -15,7 +15,7 @@ export interface DataHost extends MemberHost, DatabaseHost {
   readonly backups: BackupHost;
 }
 
-/** The backup volume may hang, so none of these blocks the event loop. */
+/** The operations on backups that the host supplies. The backup volume may hang, so none of these blocks the event loop. */
 export interface BackupHost {
   verify(path: string, task: Task): Promise<void>;
   /** Null for a missing file. Without it, nothing checks that the last backup stays as it was written. */

@@ -80,7 +80,10 @@ async function* imageOf(
   }
 }
 
-/** A file that is named for cluster 0 is the operator's choice, so its lineage does not count. */
+/**
+ * Lists the backups in a directory, with their lineages. A file that is named for cluster 0 is the operator's choice, so its
+ * lineage does not count.
+ */
 export function storedBackups(
   host: DataHost,
   dir: string,

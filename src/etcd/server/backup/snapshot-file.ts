@@ -44,7 +44,10 @@ export interface SnapshotSummary {
   readonly hasPermissions: boolean;
 }
 
-/** Throws a SnapshotError, or the system's error for a file that can't be opened. */
+/**
+ * Opens a snapshot file for the duration of `use`. Throws a SnapshotError, or the system's error for a file that can't be
+ * opened.
+ */
 export async function withSnapshot<T>(
   host: Pick<Host, 'files'>,
   path: string,

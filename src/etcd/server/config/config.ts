@@ -52,7 +52,7 @@ export interface BackupConfig {
   readonly commandTimeoutMs: number;
 }
 
-/** The keys are Node's KeyObjects. */
+/** The algorithm and keys for JWTs. The keys are Node's KeyObjects. */
 export interface JwtKeys {
   readonly algorithm: string;
   /** Null: this member checks tokens, and issues none. */
@@ -204,7 +204,10 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   watchProgressNotifyIntervalMs: 600_000,
 };
 
-/** The log refuses entries above 64 MiB, and a node whose log refuses one stops. */
+/**
+ * The highest allowed limit for the size of a request. The log refuses entries above 64 MiB, and a node whose log refuses
+ * one stops.
+ */
 export const REQUEST_BYTES_MAX = 64 * 1024 * 1024 - 1;
 
 export interface InitialMember {

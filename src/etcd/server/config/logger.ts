@@ -25,7 +25,7 @@ export function isLevel(text: string): text is Level {
 
 export type LogFormat = 'json' | 'console';
 
-/** `write` gets whole lines with their newline. */
+/** Creates the server's logger. `write` gets whole lines with their newline. */
 export function jsonLogger(
   host: Host,
   level: Level,

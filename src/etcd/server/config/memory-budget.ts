@@ -47,7 +47,10 @@ export function memoryBudget(heapBytes: number, limitBytes: number | null): Memo
   return Object.fromEntries(sizes) as MemoryBudget;
 }
 
-/** V8 reports one limit for both generations, and `--max-old-space-size` leaves the young one at up to 192 MB. */
+/**
+ * The size limit of V8's old generation. V8 reports one limit for both generations, and `--max-old-space-size` leaves the
+ * young one at up to 192 MB.
+ */
 export function oldSpaceBytes(heapBytes: number, nodeOptions: string): number {
   const given = [...nodeOptions.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1);
   return Math.min(heapBytes, Number(given?.[1] ?? 0) * MIB || Infinity);

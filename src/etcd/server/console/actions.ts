@@ -32,7 +32,7 @@ export interface ActionScope {
   readonly token: string | undefined;
 }
 
-/** Works without a quorum, with this member's last known passwords. */
+/** Signs a user in, and returns a token. It works without a quorum, with this member's last known passwords. */
 export async function signIn(
   scope: ActionScope,
   { name, password }: Actions['sign-in']['args'],

@@ -43,7 +43,10 @@ function base64(bytes: Uint8Array): Base64 {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
 }
 
-/** A longer key is cut off one byte above the limit, so that a call with it is refused and cannot hit another key. */
+/**
+ * A key as the console shows it, in base64. A longer key is cut off one byte above the limit, so that a call with it is
+ * refused and cannot hit another key.
+ */
 export function shownKey(key: Uint8Array): Base64 {
   return base64(key.subarray(0, KEY_BYTES_MAX + 1));
 }
@@ -54,7 +57,10 @@ export interface KeyQuery {
   readonly isFlat: boolean;
 }
 
-/** Seeks past each folder instead of reading it, so the cost depends only on the number of rows. */
+/**
+ * Lists one page of the keys and folders under a prefix. It seeks past each folder instead of reading it, so the cost
+ * depends only on the number of rows.
+ */
 export function* listKeys(scope: ReadScope, query: KeyQuery): Scan<Omit<KeyPage, 'isStale'>> {
   const { prefix, after } = query;
   if (after !== null && !startsWith(after, prefix))
@@ -143,7 +149,10 @@ export function readCurrent(scope: ReadScope, key: Uint8Array): KeyVersion | nul
   return found === undefined ? null : versionOf(found);
 }
 
-/** Without `before`, the list begins with the current version, or the last one of a deleted key. */
+/**
+ * Lists the versions of a key, newest first. Without `before`, the list begins with the current version, or the last one of
+ * a deleted key.
+ */
 export function* readHistory(scope: ReadScope, key: Uint8Array, before?: number): Scan<KeyHistory> {
   checkMayRead(scope, key);
   const { kv } = scope;

@@ -57,7 +57,7 @@ function* visit(
   }
 }
 
-/** As in etcd, a user sees a lease only if the user may read all of its keys. */
+/** Lists the leases. As in etcd, a user sees a lease only if the user may read all of its keys. */
 export function* listLeases({ kv, rights }: ReadScope): Scan<Rows<LeaseRow>> {
   const ids: bigint[] = [];
   const all = { table: Table.LEASE, from: EMPTY, to: null, max: LEASES_MAX };

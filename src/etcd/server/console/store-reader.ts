@@ -33,7 +33,7 @@ export function checkReadable({ kv, barrier }: Member): void {
     throw new ApiError('UNAVAILABLE', 'This member has not caught up yet. Open another member.');
 }
 
-/** `cost` is the number of yields. */
+/** Runs a scan in short steps. `cost` is the number of yields. */
 export function runScan<Result>(
   member: Member,
   scan: Scan<Result>,

@@ -12,7 +12,10 @@ export const OUTVOTED_ADVICE: readonly PlainAdvice[] = [
 ];
 const STOPPED_FOR_REPAIR = `this member's store differs from that of most members, so it has stopped. ${adviceText(OUTVOTED_ADVICE)}.`;
 
-/** Its code makes the driver mark the data as unusable, which the next start repairs. */
+/**
+ * The error of a member whose store the others have outvoted. Its code makes the driver mark the data as unusable, which the
+ * next start repairs.
+ */
 export class OutvotedError extends KontikiError {}
 
 export interface QuarantineParts {

@@ -6,7 +6,10 @@ import { join } from '../../../core/base/path.ts';
 import type { PersistentState } from '../../../core/engine/raft/types.ts';
 import { ConfigError } from '../config/config.ts';
 
-/** A restored log begins after the index of a bootstrap entry, so a member that comes later is sent the state. */
+/**
+ * The index and term of a restored snapshot. A restored log begins after the index of a bootstrap entry, so a member that
+ * comes later is sent the state.
+ */
 export const RESTORED_AT = { term: 1, index: 2 };
 
 export function memberDir(dataDir: string): string {

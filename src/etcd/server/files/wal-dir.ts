@@ -24,7 +24,10 @@ export function walDirOf(
     : walDir;
 }
 
-/** Call it before the log is opened. Returns a warning, or null. Throws a ConfigError. */
+/**
+ * Links the member's log to --wal-dir, or checks that link. Call it before the log is opened. Returns a warning, or null.
+ * Throws a ConfigError.
+ */
 export function placeLog(host: Host, memberDirectory: string, walDir: string): string | null {
   const link = join(memberDirectory, 'log');
   const found = statOf(host, link);
@@ -87,8 +90,8 @@ function hasSameSegments(host: Host, one: string, other: string): boolean {
 }
 
 /**
- * A copy of a data directory has the same link, and would destroy the log of the original. A directory that was
- * moved takes its log along. Throws a ConfigError.
+ * Records that the log in --wal-dir belongs to this data directory. A copy of a data directory has the same link, and would
+ * destroy the log of the original. A directory that was moved takes its log along. Throws a ConfigError.
  */
 export function claimLog(host: Host, memberDirectory: string): void {
   const link = join(memberDirectory, 'log');

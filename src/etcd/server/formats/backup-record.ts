@@ -30,7 +30,7 @@ export function encodeBackupRecord(backup: BackupRecord): Uint8Array {
   return utf8Of(JSON.stringify({ backup }));
 }
 
-/** Returns null for a member record, or for malformed bytes. */
+/** Decodes the record of the backups. Returns null for a member record, or for malformed bytes. */
 export function decodeBackupRecord(bytes: Uint8Array): BackupRecord | null {
   try {
     const { sequence, claimedBy, last } = JSON.parse(textOf(bytes)).backup;

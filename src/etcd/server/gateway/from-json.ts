@@ -11,7 +11,7 @@ export function badRequest(text: string): StatusError {
   return new StatusError(Status.INVALID_ARGUMENT, `kontiki: ${text}`);
 }
 
-/** Throws a StatusError. */
+/** Converts JSON to the protobuf bytes of the named message. Throws a StatusError. */
 export function fromJson(message: string, text: string): Uint8Array {
   return toBytes((value, w) => writeMessage(message, value, w), parse(text));
 }

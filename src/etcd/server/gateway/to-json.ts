@@ -4,7 +4,10 @@ import { ProtoReader } from '../../api/proto-reader.ts';
 import { type Field, fieldsOf } from './fields.ts';
 import { ENUMS, MESSAGES } from './schema.ts';
 
-/** Relies on the encoders of src/etcd/api: they leave out what is zero, and keep the items of a list together. */
+/**
+ * Yields a protobuf message as JSON, in pieces. Relies on the encoders of src/etcd/api: they leave out what is zero, and
+ * keep the items of a list together.
+ */
 export function* toJson(message: string, bytes: Uint8Array): Generator<string, void> {
   const reader = new ProtoReader(bytes);
   const fields = fieldsOf(message);

@@ -11,7 +11,7 @@ export interface RevisionSample {
   readonly revision: number;
 }
 
-/** Times are milliseconds since 1970. */
+/** The revision samples of automatic compaction. Times are milliseconds since 1970. */
 export interface CompactionHistory {
   /** The start of the current period between two compactions. */
   readonly sinceMs: number;
@@ -20,7 +20,10 @@ export interface CompactionHistory {
 
 const VERSION = 1;
 
-/** @param cluster The revisions of another cluster, such as the one before a recovery, mean nothing in this one. */
+/**
+ * Encodes the compaction history as JSON with a checksum.
+ * @param cluster The revisions of another cluster, such as the one before a recovery, mean nothing in this one.
+ */
 export function encodeHistory(cluster: number, { sinceMs, samples }: CompactionHistory): string {
   const pairs = samples.map(({ atMs, revision }) => [Math.ceil(atMs), revision]);
   const content = { version: VERSION, cluster, since: Math.ceil(sinceMs), samples: pairs };

@@ -2,7 +2,10 @@
 
 import { type Explanation, explain } from '../../../core/base/advice/advice.ts';
 
-/** Such a leader hands over to any voter that has the state, so it stays the leader only if there is none. */
+/**
+ * The explanation for a leader that has lost its state. Such a leader hands over to any voter that has the state, so it
+ * stays the leader only if there is none.
+ */
 export const LEADER_LACKS_STATE: Explanation = explain(
   'the leader has lost its state, and no running voter can send it',
   [

@@ -18,7 +18,10 @@ import {
 } from './member-checks.ts';
 import { encodeMemberCommand, type MemberInfo } from './members.ts';
 
-/** Each call resolves once the change is committed; it rejects with an EtcdError or a KontikiError. */
+/**
+ * The calls that list and change the members. Each change resolves once it is committed, or rejects with an EtcdError or a
+ * KontikiError.
+ */
 export class MemberChanges {
   readonly #member: Member;
 

@@ -65,7 +65,7 @@ interface ServerParts extends OpenMember, Served {
   readonly backups: BackupScheduler | null;
 }
 
-/** Rejects with a ConfigError or a KontikiError. */
+/** Starts a server. Rejects with a ConfigError or a KontikiError. */
 export async function startServer(
   setup: ServerSetup,
   options: OpenOptions,

@@ -20,7 +20,8 @@ const NO_STATE = 'kontiki: this member does not have the data of its cluster yet
 const OUTVOTED = "kontiki: this member's store differs from that of most members: ask another one";
 
 /**
- * With a leader, the member catches up first. Without one it sends what it has, because a backup is needed most then.
+ * Streams a snapshot of the store to a client. With a leader, the member catches up first. Without one it sends what it has,
+ * because a backup is needed most then.
  */
 export function sendSnapshot(member: Member, call: StreamCall): void {
   const begin = (): void => member.work.enqueue(call.connection, () => beginStream(member, call));

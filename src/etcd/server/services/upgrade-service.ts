@@ -27,7 +27,10 @@ export function upgrade(member: Member, call: UnaryCall, message: Uint8Array): v
   );
 }
 
-/** Kontiki has no older release of etcd to go back to, so no target is valid and there is nothing to cancel. */
+/**
+ * Answers the Downgrade call. Kontiki has no older release of etcd to go back to, so no target is valid and there is nothing
+ * to cancel.
+ */
 export function downgrade({ replies, kv }: Member, call: UnaryCall, message: Uint8Array): void {
   const { action, version } = decodeDowngradeRequest(message);
   if (action !== DowngradeAction.CANCEL) {

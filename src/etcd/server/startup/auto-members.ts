@@ -9,7 +9,10 @@ import {
   type ServerConfig,
 } from '../config/config.ts';
 
-/** Throws a ConfigError. Unlike other members with data, this one depends on its --initial-cluster at every start. */
+/**
+ * Throws a ConfigError if the settings don't suit --auto-members. Unlike other members with data, this one depends on its
+ * --initial-cluster at every start.
+ */
 export function checkAutoMembers(config: ServerConfig): void {
   if (!config.autoMembers) return;
   checkNewcomersAreAuthenticated(config);

@@ -29,7 +29,7 @@ export interface LinkParts {
   membership(): Membership;
 }
 
-/** For a member without usable data. With --peer-auto-tls it trusts only the peers whose keys it has saved. */
+/** The known peers of a member without usable data: none. With --peer-auto-tls it trusts only the peers whose keys it has saved. */
 export const NO_KNOWN_PEERS: KnownPeers = {
   nameOf: hexId,
   keyOf: () => undefined,

@@ -23,7 +23,7 @@ import type { ServerHost } from './host.ts';
 import { adviceOnLoss, describeLoss } from './loss-report.ts';
 import { type NamedLoss, openRecovery, type Recovery, type RecoverySettings } from './recover.ts';
 
-/** Null unless the setting names this member, and its data can be recovered. */
+/** Locks and inspects the data for --recover-from. Null unless the setting names this member, and its data can be recovered. */
 export async function inspectForRecovery(
   host: ServerHost,
   config: ServerConfig,

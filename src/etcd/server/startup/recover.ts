@@ -72,7 +72,10 @@ export interface Recovery {
   close(): Promise<void>;
 }
 
-/** See recoverCluster(). Rejects with a ConfigError or a KontikiError. */
+/**
+ * Turns a member's data into a new cluster if `accept` agrees, as recoverCluster() does. Rejects with a ConfigError or a
+ * KontikiError.
+ */
 export async function recoverData(
   host: ServerHost,
   dataDir: string,
@@ -82,7 +85,10 @@ export async function recoverData(
   return (await openRecovery(host, dataDir, settings)).run(accept);
 }
 
-/** @param isWanted Saves the verification of a database of another cluster. Such a recovery must not be run. */
+/**
+ * Opens a member's data directory for a recovery.
+ * @param isWanted Saves the verification of a database of another cluster. Such a recovery must not be run.
+ */
 export async function openRecovery(
   host: ServerHost,
   dataDir: string,

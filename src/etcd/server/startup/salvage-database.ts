@@ -45,7 +45,10 @@ const NO_DATABASE: ExaminedDatabase = {
   damage: null,
 };
 
-/** @param verifies Decides from the address book whether all records are read, which is slow for a large database. */
+/**
+ * Examines a member's database for its state and for damage.
+ * @param verifies Decides from the address book whether all records are read, which is slow for a large database.
+ */
 export async function examineDatabase(
   host: DatabaseHost,
   directory: string,

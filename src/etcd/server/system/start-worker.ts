@@ -4,9 +4,9 @@ import { type ResourceLimits, Worker } from 'node:worker_threads';
 import { hasPermissionModel } from '../../../core/base/system-permissions.ts';
 
 /**
- * `name` is a TypeScript file beside the module `caller`, without its extension. A build has it in dist/shared.
- * A built worker does not inherit the process's preloads, which would only run a second time,
- * unless it has to inherit the flags of the permission model.
+ * Starts a worker thread. `name` is a TypeScript file beside the module `caller`, without its extension. A build has it in
+ * dist/shared. A built worker does not inherit the process's preloads, which would only run a second time, unless it has to
+ * inherit the flags of the permission model.
  */
 export function startWorker(
   caller: string,

@@ -92,7 +92,7 @@ export interface RestoreHost extends ReplayHost {
 }
 
 /**
- * Names the commands at the journal's end that may have caused a crash. The leader that wrote the journal has ended, perhaps
+ * Makes the replay log the first commands whose outcome the journal lacks. The leader that wrote the journal has ended, perhaps
  * within a command whose outcome is not recorded.
  */
 export function nameSuspects(

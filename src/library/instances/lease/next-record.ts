@@ -17,7 +17,10 @@ import { type LeaseState, lockWaitMs, owns, type Seen, takerOf } from './state.t
 
 /** As a fraction of the duration. It covers clock drift, and a holder's delay between its check and its answer. */
 const MARGIN = 0.2;
-/** Five times as long as a renewal is fresh, so that no instance still relies on a `grantTtlMs` from before. */
+/**
+ * The number of renewals after which the lease's TTLs may shrink. They take five times as long as a renewal is fresh, so
+ * that no instance still relies on a `grantTtlMs` from before.
+ */
 export const TTL_WINDOW_RENEWALS = 15;
 /** As a fraction of the duration: a holder without a journal may leave this much time between its renewals. */
 const SLOW_RENEWAL = 0.3;

@@ -105,7 +105,10 @@ export function isSame(one: WriterId | null, other: WriterId): boolean {
   return one !== null && one[0] === other[0] && one[1] === other[1];
 }
 
-/** A holder whose statement blocks its event loop can't connect again, as it must after the reload of a proxy. */
+/**
+ * The time for which a holder with an announced hold may be gone before it loses the lock. A holder whose statement blocks
+ * its event loop can't connect again, as it must after the reload of a proxy.
+ */
 export const ANNOUNCED_RECONNECT_MS = 10_000;
 
 /**

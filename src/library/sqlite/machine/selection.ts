@@ -25,7 +25,10 @@ export interface Selection {
   readonly mayGiveNull: boolean;
 }
 
-/** Returns null for any other statement, and if the origins are uncertain. `columns` is empty for a table that is created. */
+/**
+ * Describes the columns that a statement copies into a table with SELECT. Returns null for any other statement, and if the
+ * origins are uncertain. `columns` is empty for a table that is created.
+ */
 export function selectionOf(
   connection: Connection,
   sql: string,

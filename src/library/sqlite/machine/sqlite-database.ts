@@ -51,7 +51,10 @@ export function guardedDatabase(refusalOf: BackupRefusal): SqliteDatabase {
   return new Machine(undefined, true, refusalOf);
 }
 
-/** @internal `temporaryPath` gives the directory for a replay. Without one, the replay runs in memory. */
+/**
+ * @internal The replay of logged SQLite transactions. `temporaryPath` gives the directory for a replay. Without one, the
+ * replay runs in memory.
+ */
 export function sqliteReplay(temporaryPath: () => string | null = () => null): Replayable {
   return {
     engine: `SQLite ${process.versions['sqlite']}`,

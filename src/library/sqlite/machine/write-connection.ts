@@ -17,7 +17,10 @@ const DRAFT = `${RECORDS_TABLE}_draft`;
 const BEGIN_COMMAND = `SAVEPOINT ${COMMAND}`;
 const END_COMMAND = `RELEASE ${COMMAND}`;
 
-/** An `exclusive` draft has one transaction of the user, and no uncommitted batch below it. So has one with `keysOff`. */
+/**
+ * The mode of a draft. An `exclusive` draft has one transaction of the user, and no uncommitted batch below it. So has one
+ * with `keysOff`.
+ */
 export type DraftMode = 'shared' | 'exclusive' | 'keysOff';
 
 export interface DraftState {

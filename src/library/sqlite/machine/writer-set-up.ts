@@ -17,7 +17,10 @@ const SET_UP = `
   CREATE TEMP TABLE ${RECORDS_TABLE}_reset (unused);
   ${CREATE_RECORDS}`;
 
-/** @param file The name of the database, for an error. */
+/**
+ * Checks and prepares the connection that writes.
+ * @param file The name of the database, for an error.
+ */
 export function setUpWriter(
   writer: Connection,
   file: string,

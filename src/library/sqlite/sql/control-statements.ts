@@ -52,7 +52,7 @@ export function savepointOf(sql: string): Savepoint | null {
   return { verb: tokens[0]!.key, name: unquoted(tokens.at(-1)!) };
 }
 
-/** Also null for another database than `main`. */
+/** Parses a PRAGMA statement. Null for any other statement, and for another database than `main`. */
 export function pragmaOf(sql: string): Pragma | null {
   // Each query passes here.
   if (!/^PRAGMA/i.test(trimStart(sql))) return null;

@@ -4,7 +4,7 @@ import { invalid } from '../../../core/base/check-options.ts';
 import { decodeText } from '../../../core/base/text-encoding.ts';
 import { withoutComments } from './tokens.ts';
 
-/** Only comments may have bytes of another encoding. */
+/** Decodes the file of an SQL script. Only comments may have bytes of another encoding. */
 export function scriptIn(bytes: Uint8Array, file: string): string {
   const script = decodeText(bytes);
   const code = withoutComments(script);

@@ -5,9 +5,10 @@ import { boundaryOf, pragmaOf, savepointOf } from './control-statements.ts';
 import { outlineOf, Scanner, tokensOf, trimStart, verbOf } from './tokens.ts';
 
 /**
- * `change` has a count of changed rows, and `write` is any other statement that may write. `boundary` begins or ends a
- * transaction. `ignored` is PRAGMA optimize, whose choice of tables would depend on the past of a connection,
- * and a new encoding, which SQLite ignores once a database exists. `legacyOn` and `legacyOff` set PRAGMA legacy_alter_table.
+ * The kind of an SQL statement. `change` has a count of changed rows, and `write` is any other statement that may write.
+ * `boundary` begins or ends a transaction. `ignored` is PRAGMA optimize, whose choice of tables would depend on the past of
+ * a connection, and a new encoding, which SQLite ignores once a database exists. `legacyOn` and `legacyOff` set PRAGMA
+ * legacy_alter_table.
  */
 export type StatementKind =
   | 'read'
@@ -30,7 +31,10 @@ const WRITING_WITH = / (INSERT|UPDATE|DELETE|REPLACE INTO) /;
 const TRIGGER = /^(EXPLAIN (QUERY PLAN )?)?CREATE (TEMP |TEMPORARY )?TRIGGER( |$)/;
 const QUOTES = ['""', '``', '[]', "''"];
 
-/** A text that is misjudged as a read can't write, because a read gets a read-only connection, or a draft that is discarded. */
+/**
+ * Classifies a statement by its text. A text that is misjudged as a read can't write, because a read gets a read-only
+ * connection, or a draft that is discarded.
+ */
 export function kindOf(sql: string): StatementKind {
   if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
   if (CHANGE.test(sql)) return 'change';
@@ -65,7 +69,10 @@ export function kindOf(sql: string): StatementKind {
   }
 }
 
-/** The log has no reads. Before 0.9, a query with WITH and a parameter such as `:update` was logged as a change. */
+/**
+ * As kindOf(), for a statement from the log. The log has no reads. Before 0.9, a query with WITH and a parameter such as
+ * `:update` was logged as a change.
+ */
 export function loggedKindOf(sql: string): StatementKind {
   const kind = kindOf(sql);
   return kind === 'read' && verbOf(sql) === 'WITH' ? 'change' : kind;

@@ -6,7 +6,7 @@ import type { Background } from './background.ts';
 import type { Script, StorageEvents } from './storage.ts';
 
 const WAL_BYTES_TARGET = 16 * 1024 * 1024;
-/** The WAL's file keeps this size for its next use. */
+/** The size that the WAL's file keeps for its next use. */
 export const WAL_BYTES_KEPT = 2 * WAL_BYTES_TARGET;
 const OVERDUE_BYTES = 3 * WAL_BYTES_TARGET;
 /** The pause begins when less than this is left to copy, or after the last round. */

@@ -8,7 +8,10 @@ const HEADER = { bytes: 100, pageSize: 16, firstTrunk: 32, freePages: 36 };
 /** Clears the free pages within a piece that was read at this offset of the file. */
 export type ClearFreePages = (piece: Uint8Array, offset: number) => void;
 
-/** A freelist that does not add up may name pages with rows, so nothing is cleared then. */
+/**
+ * Reads a database's freelist, and returns a function that clears its pages. A freelist that does not add up may name pages
+ * with rows, so nothing is cleared then.
+ */
 export async function freePagesOf(file: FileHandle): Promise<ClearFreePages> {
   const { buffer: header } = await file.read(Buffer.alloc(HEADER.bytes), 0, HEADER.bytes, 0);
   const stored = header.readUInt16BE(HEADER.pageSize);

@@ -6,7 +6,10 @@ const OPEN_MAX = 16;
 /** A new connection has to parse the schema. */
 const IDLE_MAX = 2;
 
-/** Two snapshots with the same result give the same answers to PRAGMAs and allow the same statements. */
+/**
+ * The query for the versions of the schema. Two snapshots with the same result give the same answers to PRAGMAs and allow
+ * the same statements.
+ */
 export const SCHEMA_VERSIONS = `SELECT schema_version || ' ' || user_version AS versions FROM pragma_schema_version, pragma_user_version`;
 
 export interface ReadSnapshot {

@@ -79,7 +79,7 @@ process.on('message', ({ path, access, query, needsNewConnection, transaction })
   }
 });`;
 
-/** No process of Node has started, so the statement has not run. */
+/** The error that no process of Node has started, so the statement has not run. */
 export class NoProcessError extends KontikiError {}
 
 export interface FileAccess {

@@ -6,7 +6,7 @@ import { systemFiles } from '../../../core/base/system-files.ts';
 import { type NativeDatabase, sqlite } from '../native.ts';
 import { BUSY_MS } from './storage.ts';
 
-/** It takes effect in a new database, and in a copy. */
+/** The PRAGMA that lets a database release free pages. It takes effect in a new database, and in a copy. */
 export const SHRINKABLE = 'PRAGMA auto_vacuum = INCREMENTAL';
 const INCREMENTAL = 2;
 /** New rows reuse free pages, so this many stay. */
@@ -21,7 +21,10 @@ export function pragmaOf(prepare: (sql: string) => { all(): object[] }): Pragma 
   return text => Number(Object.values(prepare(`PRAGMA ${text}`).all()[0] ?? {})[0]);
 }
 
-/** Call it in a write transaction. Returns whether it has released pages. The next checkpoint shortens the file. */
+/**
+ * Releases some free pages, if the database has many. Call it in a write transaction. Returns whether it has released pages.
+ * The next checkpoint shortens the file.
+ */
 export function releasePages(pragma: Pragma): boolean {
   if (!hasManyFreePages(pragma) || pragma('auto_vacuum') !== INCREMENTAL) return false;
   pragma(`incremental_vacuum(${STEP_PAGES})`);

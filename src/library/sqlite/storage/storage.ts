@@ -7,7 +7,7 @@ import { RECORDS_TABLE } from '../sql/allowed-sql.ts';
 import type { ProcessSnapshot } from './process-snapshots.ts';
 import type { ReadSnapshot } from './read-snapshots.ts';
 
-/** Both connections are replaced by importState(). */
+/** The place of a database, in a file or in memory, with its connections. Both connections are replaced by importState(). */
 export interface DatabaseStorage {
   /** The file, for messages. */
   readonly name: string;

@@ -2,7 +2,10 @@
 
 const LOCKS_PER_LINE = 32;
 
-/** @param fields The table's fields other than its locks. */
+/**
+ * Yields the lock table as JSON for a snapshot, in pieces.
+ * @param fields The table's fields other than its locks.
+ */
 export function* imageLines(
   fields: { readonly clock: number },
   locks: readonly (readonly [name: string, claims: readonly object[]])[],

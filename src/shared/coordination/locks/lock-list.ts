@@ -31,7 +31,7 @@ const RESERVED_PREFIX = /^(?:elections|schedules|locks)\//;
 const ESCAPE = 'locks/';
 export const ELECTION_PREFIX = 'elections/';
 
-/** A user's lock never collides with an election's, even under the same name. */
+/** The stored name of a user's lock. A user's lock never collides with an election's, even under the same name. */
 export function userLockName(name: string): string {
   return typeof name === 'string' && RESERVED_PREFIX.test(name) ? `${ESCAPE}${name}` : name;
 }
@@ -54,7 +54,7 @@ export function listLocks(table: LockTable): LockInfo[] {
   return all.sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
 }
 
-/** A request's id begins with the id of its node. */
+/** Describes a request for a lock. A request's id begins with the id of its node. */
 export function requestInfo(table: LockTable, request: Readonly<QueuedRequest>): LockRequestInfo {
   const { id, token, host = null, since } = request;
   const ageMs = since === undefined ? null : table.clock - since;

@@ -16,7 +16,7 @@ export interface LockOptions {
   readonly signal?: Signal;
 }
 
-/** Held until it is released or lost. */
+/** A distributed lock, which is held until it is released or lost. */
 export interface Lock extends Fence, AsyncDisposable {
   /**
    * The fencing token, larger than that of every earlier holder. Pass it to the resource that the lock protects. A

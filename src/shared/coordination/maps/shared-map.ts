@@ -39,7 +39,10 @@ export interface MapStore<Encoded = unknown> {
 const ENTRIES_PER_TURN = 1000;
 const OPTIONS = ['timeoutMs', 'signal'];
 
-/** Values are plain data, Map, Set, Date, BigInt and bytes; each reader gets a copy of its own. */
+/**
+ * A replicated map with string keys. Values are plain data, Map, Set, Date, BigInt and bytes; each reader gets a copy of its
+ * own.
+ */
 export class SharedMap<T> {
   readonly #store: MapStore;
 

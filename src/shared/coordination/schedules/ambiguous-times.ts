@@ -11,7 +11,7 @@ const EARLIEST_AT = 1e11;
 /** Such a time means at once, also if it was meant as a delay. */
 const AT_ONCE_MS = 1000;
 
-/** The expression and the zone must be valid. */
+/** Throws if a cron expression or a time zone is ambiguous. The expression and the zone must be valid. */
 export function checkUnambiguous(cron: string, timeZone: string): void {
   const ambiguity = ambiguityOf(cron);
   if (ambiguity !== null)
@@ -22,7 +22,10 @@ export function checkUnambiguous(cron: string, timeZone: string): void {
     );
 }
 
-/** Tests run on clocks that begin in 1970, so a time counts as mistaken only if it is also decades ago. */
+/**
+ * Throws if a time seems to be a delay or in seconds, and not in milliseconds since 1970. Tests run on clocks that begin in
+ * 1970, so a time counts as mistaken only if it is also decades ago.
+ */
 export function checkMilliseconds(at: number, now: number): void {
   if (at < AT_ONCE_MS || at >= EARLIEST_AT || now - at < DECADES_MS) return;
   const meant =

@@ -1,6 +1,6 @@
 // The interface for computing a schedule's due times. system-calendar.ts implements cron expressions and time zones.
 
-/** Times are milliseconds since 1970. */
+/** The due times of a schedule, in milliseconds since 1970. */
 export interface Calendar {
   /** The first due time after `after`, or null if there is none. */
   next(after: number): number | null;
@@ -8,7 +8,7 @@ export interface Calendar {
   newest(countMax: number, from: number, until: number): number[];
 }
 
-/** Throws an Error that explains an invalid cron expression or time zone. */
+/** Creates the calendar of a cron expression. Throws an Error that explains an invalid cron expression or time zone. */
 export type CreateCalendar = (cron: string, timeZone: string) => Calendar;
 
 /** The most due times to step forward through before searching backwards instead. The cache holds twice as many. */

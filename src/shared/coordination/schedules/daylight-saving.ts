@@ -1,7 +1,7 @@
 // Daylight saving rules for schedules with a fixed time of day. Each time occurs once: on the first pass through a
 // repeated hour, and at the moment of the clock change if its hour is skipped.
 
-/** Milliseconds since 1970; null when there is no such time. */
+/** Finds a schedule's next and previous time, in milliseconds since 1970; null when there is no such time. */
 export interface Times {
   after(time: number): number | null;
   before(time: number): number | null;
@@ -10,7 +10,10 @@ export interface Times {
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
 
-/** @param wall The schedule's times of day, computed as if the time zone were UTC. */
+/**
+ * Moves a schedule's times into a time zone.
+ * @param wall The schedule's times of day, computed as if the time zone were UTC.
+ */
 export function inZone(wall: Times, timeZone: string): Times {
   const zone = new Zone(timeZone);
   return {

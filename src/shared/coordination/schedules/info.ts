@@ -81,7 +81,7 @@ export interface RunRecord extends RunInfo {
   readonly error: string | null;
 }
 
-/** `next` is left to withNext(), because calendars are slow. */
+/** Describes a schedule for the user. `next` is left to withNext(), because calendars are slow. */
 export function infoOf(
   name: string,
   { definition, isPaused, runs, last, stored }: Readonly<Schedule>,
@@ -131,7 +131,7 @@ export function runInfoOf(name: string, due: number): RunInfo {
   return { key: keyOf(name, due), due: new Date(due) };
 }
 
-/** Newest first. */
+/** The recorded attempts of a schedule, newest first. */
 export function historyOf(name: string, { history = [] }: Readonly<Schedule>): RunRecord[] {
   return history.map(attempt => recordOf(name, attempt)).reverse();
 }

@@ -12,7 +12,10 @@ export function intervalOf(expression: string): number | null {
   return match === null ? null : 1000 * Number(match[1]);
 }
 
-/** Intervals count from 1970, so all nodes compute the same times, and a restart does not shift them. */
+/**
+ * The calendar of a fixed interval. Intervals count from 1970, so all nodes compute the same times, and a restart does not
+ * shift them.
+ */
 export function intervalCalendar(everyMs: number): Calendar {
   const next = (after: number) => (Math.floor(after / everyMs) + 1) * everyMs;
   return {

@@ -20,7 +20,10 @@ export interface RunEnded extends RunStarted {
   readonly error?: unknown;
 }
 
-/** Each started() is followed by one ended(), unless the function never returns. The methods must not throw. */
+/**
+ * An observer of the runs of schedules. Each started() is followed by one ended(), unless the function never returns. The
+ * methods must not throw.
+ */
 export interface RunObserver {
   started(run: RunStarted): void;
   ended(run: RunEnded): void;

@@ -27,7 +27,10 @@ export interface Culprits<S> {
   readonly minimal: boolean;
 }
 
-/** The input is one part of a history that the search found illegal. */
+/**
+ * Reduces a history to a few operations that show its violation. The input is one part of a history that the search found
+ * illegal.
+ */
 export function minimize<S, In, Out>(
   operations: readonly Operation<In, Out>[],
   model: Model<S, In, Out>,

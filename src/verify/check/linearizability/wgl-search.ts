@@ -34,7 +34,10 @@ export interface SearchResult {
   readonly order: number[];
 }
 
-/** Operations that failed, and reads of unknown outcome, must have been left out. */
+/**
+ * Searches for a linearization of the operations. Operations that failed, and reads of unknown outcome, must have been left
+ * out.
+ */
 export function searchOrder<S, In, Out>(
   operations: readonly Operation<In, Out>[],
   model: Model<S, In, Out>,

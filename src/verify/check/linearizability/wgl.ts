@@ -36,8 +36,8 @@ export const STEPS_MAX_DEFAULT = 50_000_000;
 export const MEMO_BYTES_MAX_DEFAULT = 256 * 1024 * 1024;
 
 /**
- * Intervals are closed: an operation called at the very time another returned counts as
- * concurrent with it. Throws HistoryError if the history is malformed.
+ * Checks whether a history is linearizable under a model. Intervals are closed: an operation called at the very time another
+ * returned counts as concurrent with it. Throws HistoryError if the history is malformed.
  */
 export function checkLinearizable<S, In, Out>(
   history: readonly Operation<In, Out>[],

@@ -14,7 +14,7 @@ export interface SpecConfig {
   readonly learners: readonly ServerId[];
 }
 
-/** `data` is the command. A configuration is in force as soon as it is in the log. */
+/** A log entry in the specification. `data` is the command. A configuration is in force as soon as it is in the log. */
 export interface SpecEntry {
   readonly term: number;
   readonly index: number;

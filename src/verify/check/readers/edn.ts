@@ -10,7 +10,7 @@ export type EdnValue =
   | EdnKeyword
   | ReadonlyMap<EdnValue, EdnValue>;
 
-/** `:read` is `{ keyword: 'read' }`; a symbol is read as a keyword too. */
+/** A keyword of EDN. `:read` is `{ keyword: 'read' }`; a symbol is read as a keyword too. */
 export interface EdnKeyword {
   readonly keyword: string;
 }

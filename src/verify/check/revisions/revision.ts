@@ -40,7 +40,10 @@ const FAILURES_PER_OPERATION = 0.002;
 /** The candidate that represents the acknowledged revoke at which a level was opened. */
 const REVOKE = -1;
 
-/** Throws HistoryError if the history is malformed or asks for what cannot be replayed. */
+/**
+ * Checks a key-value history by replaying it in the order of its revisions. Throws HistoryError if the history is malformed
+ * or asks for what cannot be replayed.
+ */
 export function checkRevisions(
   history: readonly KvOperation[],
   options: RevisionOptions = {},

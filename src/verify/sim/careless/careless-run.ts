@@ -22,7 +22,10 @@ const WRITE_EVERY_MS = 250;
 /** Two rounds of statuses bring a problem to every node. */
 const STATUSES_MS = 12_000;
 
-/** The other seeds of the plan run a correct application under all faults (node-workload.ts). */
+/**
+ * Whether this seed runs an application with bugs. The other seeds of the plan run a correct application under all faults
+ * (node-workload.ts).
+ */
 export function isCareless({ seed }: SimulateOptions, plan: Plan): boolean {
   return plan.careless === true && Prng.stream(seed, 'careless').chance(0.75);
 }

@@ -17,10 +17,13 @@ export interface Release {
   readonly bug?: 'random' | 'throws' | 'cannotApply' | undefined;
 }
 
-/** `place` returns the state, so that a difference in it shows in a result too. */
+/** The types of the application's commands. `place` returns the state, so that a difference in it shows in a result too. */
 export const COMMAND_TYPES = ['quiet', 'answer', 'refuse', 'rare', 'place'] as const;
 
-/** @param parents Gets the hash of each state, with that of the state before. */
+/**
+ * Makes a journal behave as one release of the application, with its bug if it has one.
+ * @param parents Gets the hash of each state, with that of the state before.
+ */
 export function asRelease(
   journal: AnyJournal,
   release: Release,

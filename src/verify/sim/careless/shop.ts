@@ -44,7 +44,7 @@ export const FIRST_RELEASE: ShopRelease = {
 
 type Change = (before: ShopRelease, number: number) => Partial<ShopRelease>;
 
-/** These leave the meaning of each command as it is, so they must never cause an alarm. */
+/** The changes between releases that leave the meaning of each command as it is, and so must never cause an alarm. */
 export const HARMLESS: Readonly<Record<string, Change>> = {
   rename: (_, number) => ({ types: [`order${number}`] }),
   newCommand: ({ types }, number) => ({ types: [...types, `gift${number}`] }),

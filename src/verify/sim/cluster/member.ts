@@ -13,6 +13,7 @@ import type { SimClock } from '../time/sim-clock.ts';
 import type { MachineCell } from '../workloads/workload.ts';
 
 /**
+ * The state of a simulated member.
  * - `down`: no process; may be started.
  * - `starting`, `running`: has a process.
  * - `broken`: its data is damaged and it refuses to start; it is replaced, never started again.

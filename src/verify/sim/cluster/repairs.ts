@@ -38,7 +38,7 @@ export async function openObservedDamagedStore(
   };
 }
 
-/** Call when a node has opened its store. If it has set its files aside, its disk is intact again. */
+/** Ends a member's repair. Call when a node has opened its store. If it has set its files aside, its disk is intact again. */
 export function finishRepair(member: Member): void {
   if (!member.isSettingAside) return;
   member.isSettingAside = false;

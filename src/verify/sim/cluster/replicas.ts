@@ -126,7 +126,10 @@ export class Replicas implements OperatorAccess {
   }
 }
 
-/** False for a node that lost its data or missed the bootstrap: it cannot take part until the others admit it. */
+/**
+ * Whether a node has joined its cluster. False for a node that lost its data or missed the bootstrap: it cannot take part
+ * until the others admit it.
+ */
 export function hasPlace({ isFounder, wasWiped, shadow }: Member): boolean {
   return !(isFounder || wasWiped) || shadow.durable.lastIndex > 0;
 }

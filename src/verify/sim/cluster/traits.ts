@@ -20,7 +20,7 @@ export function drawSlowness({ classes, singleFault }: Plan, chance: Prng): numb
   return classes.includes('slowDisk') && chance.chance(0.25) ? chance.logUniform(2, 50) : 1;
 }
 
-/** Up to a tenth of an election timeout for each command. */
+/** Draws the time that applying a command takes, up to a tenth of an election timeout. */
 export function drawApplyUs({ classes, tickMs, electionTicks }: Plan, chance: Prng): number {
   if (!classes.includes('slowApply')) return 0;
   return Math.round(tickMs * electionTicks * chance.logUniform(0.1, 100));

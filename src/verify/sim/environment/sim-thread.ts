@@ -9,7 +9,10 @@ const MESSAGE_US = [10, 500] as const;
 const BUSY_SHARE = 0.02;
 const BUSY_US = [1000, 200_000] as const;
 
-/** @param mayBlock False in a run without faults, and in the liveness phase. */
+/**
+ * Simulates the thread of a node's replica.
+ * @param mayBlock False in a run without faults, and in the liveness phase.
+ */
 export function simulatedThread(
   process: Process,
   chance: Prng,

@@ -7,7 +7,7 @@ import type { NetworkFaults } from './network-faults.ts';
 
 const DURATION_US = [20_000, 500_000] as const;
 
-/** Returns the description of the fault, or null if no node has a lease. */
+/** Injects a fault at a node that holds a read lease. Returns the description of the fault, or null if no node has a lease. */
 export function strikeHolder(parts: FaultParts, links: NetworkFaults, chance: Prng): string | null {
   const { cluster, world } = parts;
   const holders = cluster.running().filter(({ leaseIndex }) => Number.isFinite(leaseIndex));

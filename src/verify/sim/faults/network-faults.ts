@@ -13,7 +13,7 @@ export interface NetworkFault {
   readonly pairs: readonly Pair[];
 }
 
-/** Null for a cluster of one. */
+/** Draws a network partition; null for a cluster of one. */
 export function drawPartition(ids: readonly NodeId[], chance: Prng): NetworkFault | null {
   if (ids.length < 2) return null;
   const shuffled = chance.shuffle(ids);

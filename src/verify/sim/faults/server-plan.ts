@@ -30,7 +30,7 @@ export function runsServers(plan: Partial<Plan> | undefined): boolean {
   return plan?.servers === true || plan?.classes?.some(needsServers) === true;
 }
 
-/** Reports show the plan, so it must name only what the run does. */
+/** Limits a plan to what servers support. Reports show the plan, so it must name only what the run does. */
 export function withinServerLimits(plan: Plan): Plan {
   return {
     ...plan,

@@ -10,7 +10,7 @@ const OF_A_MEMBER: readonly FaultClass[] = [
   ...(['reset', 'transfer', 'slowDisk', 'fsyncError', 'fullDisk', 'lostDisk'] as const),
 ];
 
-/** A class that is listed twice is drawn twice as often. */
+/** The fault classes from which a run with a single fault draws. A class that is listed twice is drawn twice as often. */
 export const SINGLE_FAULTS: Readonly<
   Record<'nodes' | 'servers' | 'service', readonly FaultClass[]>
 > = {

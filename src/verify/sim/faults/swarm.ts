@@ -29,7 +29,7 @@ const LATE: readonly FaultClass[] = [...ROLLBACKS, ...TIMING, 'lostState'];
 const DRAWN = FAULT_CLASSES.filter(name => !LATE.includes(name));
 /** The fastest clock then runs 10 % faster than the slowest, which is the most that lease reads allow. */
 const DRIFT_PPM_MAX = 47_000;
-/** Hardly any run opens more sessions. */
+/** The limit of sessions in a simulation. Hardly any run opens more sessions. */
 export const SESSIONS_MAX = 64;
 /** Classes that describe the constant behaviour of links and disks, rather than scheduled events. */
 export const AMBIENT: ReadonlySet<FaultClass> = new Set([

@@ -28,7 +28,10 @@ const SALTED_CHARS = 29;
 const HASH_CHARS = 60;
 const AUDIT_LINES_KEPT = 20;
 
-/** @param boundsOutages Set if the run limits the time for which writes may wait. */
+/**
+ * The host of a simulated server.
+ * @param boundsOutages Set if the run limits the time for which writes may wait.
+ */
 export function simMemberHost(
   base: Host,
   process: Process,

@@ -31,7 +31,7 @@ const KILL_EVERY_MS = 6000;
 /** From the crash of one of two instances until the survivor works again. Without refusals it takes `lostAfterMs`. */
 const TAKE_OVER_MS_MAX = 8000;
 
-/** Instances start, crash, pause and are partitioned while the first ones try to bootstrap. */
+/** A scenario in which instances start, crash, pause and are partitioned while the first ones try to bootstrap. */
 export async function roughStart(platform: Platform, chance: Prng): Promise<void> {
   platform.start(chance.between(2, 4));
   for (let left = chance.between(2, 6); left > 0; left--) {

@@ -6,7 +6,7 @@ import type { Prng } from '../time/prng.ts';
 import type { Platform } from './platform.ts';
 import { LEASE_MS, LONG_TTL_MS, type Pod } from './pod.ts';
 
-/** A proxy or firewall refuses or resets the connections between some running instances and the rest. */
+/** A scenario in which a proxy or firewall refuses or resets the connections between some running instances and the rest. */
 export async function rejectedPort(platform: Platform, chance: Prng): Promise<void> {
   if (!(await prepare(platform, chance))) return;
   const { rejecting, watch } = platform.parts;
@@ -29,7 +29,10 @@ export async function rejectedPort(platform: Platform, chance: Prng): Promise<vo
   await finish(platform);
 }
 
-/** Instances that see only themselves start beside a working cluster, like a migration script. Nothing may change. */
+/**
+ * A scenario in which instances that see only themselves start beside a working cluster, like a migration script. Nothing
+ * may change.
+ */
 export async function isolatedReplicas(platform: Platform, chance: Prng): Promise<void> {
   if (!(await prepare(platform, chance))) return;
   const { checkpoints, judge } = platform.parts;
@@ -46,7 +49,7 @@ export async function isolatedReplicas(platform: Platform, chance: Prng): Promis
   await finish(platform);
 }
 
-/** The holder pauses, crashes, stops or loses the store while standbys wait; and so do its successors. */
+/** A scenario in which the holder pauses, crashes, stops or loses the store while standbys wait; and so do its successors. */
 export async function pausedHolder(platform: Platform, chance: Prng): Promise<void> {
   if (!(await prepare(platform, chance))) return;
   const standbys = startApart(platform, chance);
@@ -56,7 +59,10 @@ export async function pausedHolder(platform: Platform, chance: Prng): Promise<vo
   await finish(platform);
 }
 
-/** Returns false without a store. Often shrinks the service, because single instances have their own rules. */
+/**
+ * Prepares the service for a scenario with a store. Returns false without a store. Often shrinks the service, because single
+ * instances have their own rules.
+ */
 export async function prepare(platform: Platform, chance: Prng): Promise<boolean> {
   const { checkpoints, anyReplicaCount, listing } = platform.parts;
   if (checkpoints === null) return false;

@@ -61,7 +61,7 @@ export interface PodParts {
 export const LOST_AFTER_MS = LAG_MS_MAX + 1000;
 export const TTL_MS = 3000;
 export const LEASE_MS = 4000;
-/** Longer than a takeover, so that only the TTL in the lease prevents a second holder. */
+/** A lock's TTL that is longer than a takeover, so that only the TTL in the lease prevents a second holder. */
 export const LONG_TTL_MS = 14_000;
 const READ_EVERY_MS = 700;
 export const CHECKPOINT_MS = { everyMs: 2000, timeoutMs: 5000 };

@@ -19,8 +19,9 @@ import type { World } from '../time/world.ts';
 import { MemoryJournal } from './memory-journal.ts';
 
 /**
- * A `flaky` store performs every call, and reports many of them as failed. A `restarting` one refuses new calls, and says
- * that it has not performed them. So does a `forbidden` one, which also claims that it can't keep a journal.
+ * The faults of a checkpoint store. A `flaky` store performs every call, and reports many of them as failed. A `restarting`
+ * one refuses new calls, and says that it has not performed them. So does a `forbidden` one, which also claims that it can't
+ * keep a journal.
  */
 export const CHECKPOINT_FAULTS = [
   'slow',

@@ -2,7 +2,7 @@
 
 import type { Configuration, NodeId } from '../../../core/engine/raft/types.ts';
 
-/** A majority of each half. */
+/** Whether the nodes are a majority of each half of the configuration. */
 export function isQuorum(config: Configuration, nodes: readonly NodeId[]): boolean {
   return isMajority(config.voters, nodes) && isMajority(config.outgoing, nodes);
 }

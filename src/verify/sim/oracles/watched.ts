@@ -53,7 +53,7 @@ export interface WatchableCore {
   entryAt(index: LogIndex): Entry | undefined;
 }
 
-/** A leader moved its commit index in a step. */
+/** A step in which a leader has moved its commit index. */
 export interface LeaderCommit {
   readonly term: Term;
   readonly index: LogIndex;

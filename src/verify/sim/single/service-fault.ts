@@ -19,7 +19,7 @@ export interface Outcome {
 
 export type Fault = (platform: Platform, chance: Prng) => Promise<Outcome>;
 
-/** All pods are deleted by force, and their successors have other addresses. */
+/** Deletes all pods by force, and starts successors with other addresses. */
 export async function crashAll(platform: Platform): Promise<Outcome> {
   const { pods } = platform;
   for (const pod of pods) pod.kill();

@@ -13,7 +13,7 @@ export const disturbStore: Fault = (platform, chance) => {
   return chance.pick(faults)(platform, chance);
 };
 
-/** No instance reaches another. */
+/** A fault of the store while no instance reaches another. */
 export const disturbStandbys: Fault = async (platform, chance) => {
   const { checkpoints } = platform.parts;
   const how = chance.pick(['slow', 'restarting', 'forbidden'] as const);

@@ -4,7 +4,7 @@
 
 /** Small Fast Counter, 32 bit: 128 bits of state, one addition chain a draw. */
 const TAIL_DOUBLINGS = 10;
-/** No draw of a heavy tail is longer than so many times its mean. */
+/** The longest draw of a heavy tail, as a multiple of its mean. */
 export const HEAVY_TAIL_MAX = 2 ** (TAIL_DOUBLINGS + 1) / 9;
 
 export class Prng {
@@ -106,7 +106,7 @@ export function mix32(hash: number, value: number): number {
   return (Math.imul(h, 5) + 0xe6546b64) | 0;
 }
 
-/** `from` is the hash of what comes before the text. */
+/** A 32-bit hash of a text. `from` is the hash of what comes before the text. */
 export function hashText(text: string, from = 0x811c9dc5): number {
   let h = from;
   for (let i = 0; i < text.length; i++) h = Math.imul(h ^ text.charCodeAt(i), 0x01000193);

@@ -53,7 +53,7 @@ class Fields {
   }
 }
 
-/** Most texts here are short and plain: an encoder would cost more than the rest of the message. */
+/** Encodes a text as UTF-8. Most texts here are short and plain: an encoder would cost more than the rest of the message. */
 export function toBytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) {

@@ -71,7 +71,7 @@ export async function simulateMachine<M extends AnyStateMachine>(
   return simulateCluster(onOwnStack, workloadOf(own));
 }
 
-/** For sweep() and shrink(). */
+/** The workload of the user's machine, for sweep() and shrink(). */
 export function workloadOf<M extends AnyStateMachine>(own: OwnMachine<M>): CreateWorkload {
   return parts => new OwnWorkload(own, parts);
 }

@@ -23,7 +23,7 @@ export interface RegisterCommand {
   readonly from: number;
 }
 
-/** Keys belong to epochs, and a state keeps the newest ones, so that it does not grow for ever. */
+/** The number of keys in an epoch. Keys belong to epochs, and a state keeps the newest ones, so that it does not grow for ever. */
 export const EPOCH_KEYS = 256;
 const EPOCHS_KEPT = 24;
 const COMMAND_BYTES = 17;

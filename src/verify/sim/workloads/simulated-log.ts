@@ -15,7 +15,7 @@ export function simulatedBookkeeping(): BookkeepingChanges {
   return new Map([[CONFIG_DATA, book]]);
 }
 
-/** Commands are a second apart. */
+/** The stamp of a simulated command. Commands are a second apart. */
 export function simulatedStamp(number: number, random: () => number): Stamp {
   return newStamp(START_MS + 1000 * number, random, WIRE_VERSION);
 }

@@ -17,7 +17,7 @@ import { type Node, Task } from './task.ts';
 import type { JournalDraft } from './transactional-journal.ts';
 
 const STRAY: TransactionCommand = { do: 'release', writer: [0, 0], base: -1 };
-/** For floods and probes, which go to the driver. */
+/** A command for floods and probes, which go to the driver. */
 export const STRAY_COMMAND = transactionData(jsonCodec.encode(STRAY), false);
 
 const LONG_HOLD_MS = 8000;

@@ -6,7 +6,7 @@ import { outOfOrder } from '../bounds.ts';
 import { damaged } from '../checksum.ts';
 import { type File, Kind, PageMap, readNumber } from './page-map.ts';
 
-/** The file starts with two meta pages. */
+/** The number of meta pages at the start of the file. */
 export const META_PAGES = 2;
 const TREE_BYTES = 48;
 const FLAGS_AT = 4;

@@ -33,7 +33,7 @@ export interface BackupJob {
   readonly times: BackupTimes;
 }
 
-/** The member must hold the claim. Having applied it, the member has every write that was acknowledged before. */
+/** Makes one backup. The member must hold the claim. Having applied it, the member has every write that was acknowledged before. */
 export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup> {
   const { host, member, config, times } = job;
   const { dir, command, commandTimeoutMs: timeoutMs } = config;

@@ -3,7 +3,7 @@
 import { type BackupTimes, isBackupDue } from '../../../../core/replica/backup-policy.ts';
 import type { BackupRecord } from '../../formats/backup-record.ts';
 
-/** A claim that has not been renewed for this long belongs to a dead member. */
+/** The time without a renewal after which a claim counts as that of a dead member. */
 export const CLAIM_EXPIRY_MS = 15_000;
 /** The leader waits this long, so that a follower does the work if one can. */
 const LEADER_DELAY_MS = 500;

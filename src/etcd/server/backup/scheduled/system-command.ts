@@ -16,7 +16,10 @@ const OUTPUT_CHARS_MAX = 2000;
 const LAST_OUTPUT_MS = 200;
 const HAS_GROUPS = process.platform !== 'win32';
 
-/** Rejects with the end of the command's output. The command itself is not shown, because it may hold a secret. */
+/**
+ * Runs the operator's command for a new backup. Rejects with the end of the command's output. The command itself is not
+ * shown, because it may hold a secret.
+ */
 export async function runBackupCommand(
   { command, timeoutMs }: { readonly command: string; readonly timeoutMs: number },
   { path, revision }: BackupFile,

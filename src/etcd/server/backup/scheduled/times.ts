@@ -5,8 +5,8 @@ import type { BackupSchedule } from '../../config/config.ts';
 import type { BackupHost } from '../host.ts';
 
 /**
- * Intervals count from 1970, so they do not drift, and all members compute the same times. Throws for an invalid cron
- * expression.
+ * The times of a backup schedule. Intervals count from 1970, so they do not drift, and all members compute the same times.
+ * Throws for an invalid cron expression.
  */
 export function backupTimes(
   schedule: BackupSchedule,

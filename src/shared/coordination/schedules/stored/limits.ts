@@ -6,7 +6,7 @@ import { isOneOff } from './one-off.ts';
 
 export const STORED_MAX = 100_000;
 export const DATA_BYTES_MAX = 16 * 1024;
-/** Keeps the table, in Base64, within the one message in which a guest receives it. */
+/** The size limit of all stored schedules. It keeps the table, in Base64, within the one message in which a guest receives it. */
 export const TOTAL_BYTES_MAX = 20 * 1024 * 1024;
 /** The failed one-off jobs that the table keeps. Beyond that, those with the oldest due times are removed. */
 export const FAILED_MAX = 1000;

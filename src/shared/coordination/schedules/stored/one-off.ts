@@ -20,7 +20,7 @@ export function oneOffTime(expression: string): number | null {
   return isOneOff(expression) ? Date.parse(expression.slice(PREFIX.length)) : null;
 }
 
-/** Null for any other expression. */
+/** The calendar of a one-off job; null for any other expression. */
 export function oneOffCalendar(expression: string): Calendar | null {
   const at = oneOffTime(expression);
   if (at === null) return null;

@@ -84,7 +84,10 @@ const OPTIONS = ['handler', 'data', ...TIMES, 'timeZone', 'missed', 'crashed', .
 /** Without an offset, the time would depend on the zone of the process. PostgreSQL writes a space and `+01`. */
 const AT_MAX = Date.UTC(10_000, 0);
 
-/** @param rest The function, or the options and the function. */
+/**
+ * Validates the arguments of handle().
+ * @param rest The function, or the options and the function.
+ */
 export function parseHandler(name: string, rest: readonly unknown[], drainMs?: number): Handler {
   checkName('a handler name', name);
   const [options = {}, work] = rest.length < 2 ? [{}, ...rest] : rest;

@@ -6,7 +6,10 @@ import { type State, type StoredRecord, search } from './state.ts';
 
 const FIRST_BUFFER_BYTES = 1024;
 
-/** Each read overwrites this buffer, as in lmdb, so that a caller who keeps a peeked value gets wrong data. */
+/**
+ * The buffer for peeked values. Each read overwrites this buffer, as in lmdb, so that a caller who keeps a peeked value gets
+ * wrong data.
+ */
 export class ReadBuffer {
   #bytes = new Uint8Array(FIRST_BUFFER_BYTES);
 

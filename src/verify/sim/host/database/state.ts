@@ -8,7 +8,7 @@ export const PAGE_BYTES = 4096;
 const FIXED_PAGES = 4;
 const RECORD_HEAD_BYTES = 10;
 
-/** Only bit rot changes a record, for all states that share it. */
+/** A record of the simulated database. Only bit rot changes a record, for all states that share it. */
 export interface StoredRecord {
   key: Uint8Array;
   value: Uint8Array;

@@ -19,7 +19,10 @@ export interface Location {
   readonly missing: 'ENOENT' | 'ENOTDIR' | 'ELOOP';
 }
 
-/** Backslashes separate names too, because base/path.ts joins with them on Windows. */
+/**
+ * Splits a path into its names, and resolves `.` and `..`. Backslashes separate names too, because base/path.ts joins with
+ * them on Windows.
+ */
 export function namesIn(path: string): string[] {
   const names: string[] = [];
   for (const name of path.split(/[/\\]/)) {
@@ -29,7 +32,10 @@ export function namesIn(path: string): string[] {
   return names;
 }
 
-/** @param followsLast Whether a link at the end of the path is followed too. */
+/**
+ * Resolves a path on the simulated volumes.
+ * @param followsLast Whether a link at the end of the path is followed too.
+ */
 export function lookUp(mounts: Mounts, path: string, followsLast: boolean, links = 0): Location {
   const names = namesIn(path);
   let at = mountPoint(mounts.get('/')!, '');

@@ -91,7 +91,7 @@ export const ROLLOUT_FAULTS: Faults = {
   },
 };
 
-/** One member's first start has a wrong token or address. */
+/** A fault in which one member's first start has a wrong token or address. */
 export async function wrongFirstStart(strike: Strike): Promise<void> {
   const pod = onePod(strike);
   if (pod.deployment.values.replicas === 1) return;

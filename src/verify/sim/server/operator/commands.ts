@@ -37,7 +37,7 @@ export async function removeAndAdd(task: Task): Promise<boolean> {
   return restartEmpty([pod]);
 }
 
-/** The operator knows the values that the ledger has written. */
+/** Replaces a member whose store has wrong values. The operator knows the values that the ledger has written. */
 export async function replaceWrongStore(task: Task): Promise<boolean> {
   for (const pod of task.deployment.pods) {
     const outcome = await pod.root?.range(LEDGER_PREFIX, { serializable: true });

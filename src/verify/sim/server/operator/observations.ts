@@ -17,7 +17,7 @@ export function adviceAt({ container, failure, failurePhase, loggedAdvice }: Pod
   return failure === null ? logged : [...failureAdvice(failure, failurePhase), ...logged];
 }
 
-/** 0 for a pod that is empty or does not run. */
+/** The id of a pod's cluster; 0 for a pod that is empty or does not run. */
 export function clusterOf({ member }: Pod): number {
   return member?.membership.cluster ?? 0;
 }

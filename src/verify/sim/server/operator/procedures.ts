@@ -110,10 +110,13 @@ const LAST_RESORTS: Procedures = {
     restart(deployment.pods, () => (deployment.hasBootstrapped = false)),
 };
 
-/** In the order in which the operator considers them. */
+/** The operator's procedures, in the order in which it considers them. */
 export const PROCEDURES: readonly Procedures[] = [REPAIRS, CHOICES, LAST_RESORTS];
 
-/** Kubernetes does not replace the other pods while one is not ready (docs/reference/helm.md). */
+/**
+ * Restarts the pods that still have old settings. Kubernetes does not replace the other pods while one is not ready
+ * (docs/reference/helm.md).
+ */
 export function finishRollout({ deployment }: Pick<Task, 'deployment'>): Promise<boolean> {
   return restart(deployment.pods.filter(pod => pod.values !== deployment.values));
 }

@@ -12,7 +12,10 @@ import { announceLoss, moveDataAway, onVolume, restart, runCommand } from './mai
 import { ownBackups } from './observations.ts';
 import type { Task } from './task.ts';
 
-/** Without a backup, the members start empty, and say what else they need. */
+/**
+ * Restores the cluster from a backup, at the start or by hand. Without a backup, the members start empty, and say what else
+ * they need.
+ */
 export function restoreBackup(task: Task): Promise<boolean> {
   const { deployment, random } = task;
   const isAutomatic = deployment.values.config.backup?.restores && random.chance(0.5);

@@ -16,7 +16,7 @@ export interface Task {
   readonly pods: readonly Pod[];
 }
 
-/** Gives false if there is nothing to do. */
+/** The operator's steps for one piece of advice. Gives false if there is nothing to do. */
 export type Procedure<A extends Action = Action> = (
   task: Task,
   advice: Advice & { readonly action: A },

@@ -53,7 +53,10 @@ function keepOf({ deployments }: Platform, { owner }: KnownBackup): number {
   return deployments.find(({ namespace }) => namespace === owner)!.values.config.backup!.keep;
 }
 
-/** Call it when the volume becomes full, and its result before the volume has room again. */
+/**
+ * Returns a check of the backups on a full volume. Call it when the volume becomes full, and its result before the volume
+ * has room again.
+ */
 export function watchFullVolume({ backups, main, context }: Platform): () => void {
   const sinceMs = context.world.nowMs;
   const cluster = main.leader?.member?.membership.cluster;

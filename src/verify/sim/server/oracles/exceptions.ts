@@ -18,7 +18,7 @@ export const EXCEPTIONS = {
 } as const;
 export type Exception = keyof typeof EXCEPTIONS;
 
-/** A start inspects its peers and the backup location for at most this long before the cluster shows. */
+/** The longest time for which a start inspects its peers and the backup location before the cluster shows. */
 export const START_MS = 10_000;
 
 /** The exception under which an empty cluster may follow one that had data. */

@@ -9,7 +9,10 @@ import type { Pod } from '../platform/pod.ts';
 /** A run does not wait for backups that are further apart. */
 const BACKUP_INTERVAL_MS_MAX = 60_000;
 
-/** Null if all pods are the ready voters of one cluster without alarms, whose backups are up to date. */
+/**
+ * Describes what is wrong with a deployment. Null if all pods are the ready voters of one cluster without alarms, whose
+ * backups are up to date.
+ */
 export function healthProblem(deployment: Deployment): string | null {
   const problems = deployment.pods.flatMap(pod => {
     const problem = podProblem(pod);
@@ -24,7 +27,10 @@ export function verdictsOf({ pods }: Deployment): Verdicts {
   return new Map(running.map(pod => [pod.node, pod.container!.served!.monitor.report('none')]));
 }
 
-/** A --restore-from that stays in the settings is rightly reported for as long. */
+/**
+ * The verdicts without the report of a --restore-from that is still set. A --restore-from that stays in the settings is
+ * rightly reported for as long.
+ */
 export function withoutChosenRestore({ values }: Deployment, verdicts: Verdicts): Verdicts {
   if (values.config.backup?.choices.restoreFrom === undefined) return verdicts;
   return new Map(

@@ -29,7 +29,7 @@ export function rangeOf({ key, rangeEnd }: KeyRange): TextRange {
   return { key: text(key), rangeEnd: rangeEnd === undefined ? '' : text(rangeEnd) };
 }
 
-/** A lease id loses its low bits, and is still unique within a run. */
+/** Converts a KeyValue for the checker. A lease id loses its low bits, and is still unique within a run. */
 export function kvOf({
   key,
   value,
@@ -61,7 +61,7 @@ export function find({ kvs }: KvState, key: Uint8Array): check.KeyValue | undefi
   return kvs.find(kv => kv.key === name);
 }
 
-/** `state` supplies the value or lease that a put keeps. */
+/** Converts an operation for the checker. `state` supplies the value or lease that a put keeps. */
 export function requestOf(op: RequestOp, state: KvState): check.KvRequest {
   switch (op?.kind) {
     case 'range':
@@ -104,7 +104,10 @@ function compareOf(compare: Compare): check.Compare {
   };
 }
 
-/** Null if the response does not fit the request, as when it has previous values that were not asked for. */
+/**
+ * Converts a response for the checker. Null if the response does not fit the request, as when it has previous values that
+ * were not asked for.
+ */
 export function responseOf(op: RequestOp | undefined, seen: ResponseOp): check.KvResponse | null {
   if (seen?.kind === 'range')
     return { kind: 'range', ...seen.range, kvs: seen.range.kvs.map(kvOf) };

@@ -8,7 +8,8 @@ import type { ClusterModel } from './cluster-model.ts';
 import type { State } from './state.ts';
 
 /**
- * Leases and users change without a new revision, so any state at that revision may be the backup's.
+ * Checks a restored state against the old cluster's states at its revision. Leases and users change without a new revision,
+ * so any state at that revision may be the backup's.
  * @param predecessors The models of the old cluster, and of its copies in other deployments.
  */
 export function checkRestored(

@@ -194,7 +194,7 @@ export function signInWithOldPassword(caller: Caller): Promise<boolean> {
   );
 }
 
-/** A member with a root password neither turns authentication off nor reports it as off. */
+/** Checks that a member with a root password neither turns authentication off nor reports it as off. */
 export async function checkAuthStaysOn(caller: Caller): Promise<void> {
   if (caller.endpoint.member.config.rootPasswordFile === null) return;
   const disabled = await caller.ask(calls.authDisable, {}, ROOT_ONLY);

@@ -8,7 +8,7 @@ import type { Caller } from '../caller.ts';
 import type { KeyRange } from '../model/messages.ts';
 
 export const USERS: readonly string[] = ['ann', 'bob', 'eve'];
-/** Leaves out the ledger's keys, whose values a fault may change. */
+/** The range of all users' keys. It leaves out the ledger's keys, whose values a fault may change. */
 export const ALL_USERS: Required<KeyRange> = { key: Uint8Array.of(0), rangeEnd: utf8Of('/f') };
 /** Longer than a key of LMDB. The keys that share it keep their order. */
 const LONG_PREFIX = '010'.padEnd(2000, '.');
@@ -44,7 +44,7 @@ export function drawRange(caller: Caller, owner: string = drawOwner(caller)): Re
   return { key: keyAt(owner, from), rangeEnd: keyAt(owner, from + random.between(1, 40)) };
 }
 
-/** The value names its operation, so no two operations send the same write. */
+/** Draws a value to write. The value names its operation, so no two operations send the same write. */
 export function drawValue({ number, random }: Caller): Uint8Array {
   return utf8Of(`${number};`.padEnd(random.chance(0.03) ? random.between(100, 2000) : 0, '.'));
 }

@@ -32,7 +32,9 @@ if (command !== 'preview') {
   rmSync(pages, { recursive: true, force: true });
   mkdirSync(pages);
   cpSync(join(root, 'docs'), pages, { recursive: true });
-  cpSync(join(root, 'ARCHITECTURE.md'), join(pages, 'architecture.md'));
+  // Imported here, so that a Node without TypeScript gets the message about its version first.
+  const { OUTSIDE_PAGES } = await import('../site/.vitepress/outside-pages.ts');
+  for (const [file, path] of OUTSIDE_PAGES) cpSync(join(root, file), join(pages, path));
   reference();
   downloads();
 }

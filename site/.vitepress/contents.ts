@@ -2,6 +2,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { OUTSIDE_PAGES } from './outside-pages.ts';
 
 interface Page {
   readonly text: string;
@@ -19,12 +20,18 @@ const read = (file: string): string => readFileSync(join(docs, file), 'utf8');
 
 export const page = (text: string, link: string): Page => ({ text, link });
 
+/** The address on the site of a link's target in contents.md. */
+function addressOf(target: string): string {
+  const path = target.startsWith('../') ? OUTSIDE_PAGES.get(target.slice('../'.length))! : target;
+  return `/${path.replace(/\.md$/, '')}`;
+}
+
 /** One group for each heading that has links below it. */
 function groupsIn(markdown: string): Group[] {
   const groups = markdown.split(/^#+ /m).map(section => ({
     text: section.split('\n')[0]!,
-    items: [...section.matchAll(/^ *\S+ \[(.+)\]\((.+)\.md\)$/gm)].map(([, text, path]) =>
-      page(text!, path === '../ARCHITECTURE' ? '/architecture' : `/${path}`),
+    items: [...section.matchAll(/^ *\S+ \[(.+)\]\((.+\.md)\)$/gm)].map(([, text, target]) =>
+      page(text!, addressOf(target!)),
     ),
   }));
   return groups.filter(({ items }) => items.length > 0);

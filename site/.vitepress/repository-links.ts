@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import type { MarkdownRenderer } from 'vitepress';
+import { OUTSIDE_PAGES } from './outside-pages.ts';
 
 const root = join(import.meta.dirname, '../..');
 /** Such as https://github.com/OWNER/REPOSITORY/blob/main. Without it, links to the repository become plain text. */
@@ -12,11 +13,11 @@ const NOT_RELATIVE = /^([a-z]+:|[/#])/;
 /** Returns the address on the site or in the repository, or null if there is none. Throws if the file is missing. */
 function resolveLink(page: string, href: string): string | null {
   if (NOT_RELATIVE.test(href) || page.startsWith('api/')) return href;
-  const folder = page === 'architecture.md' ? '.' : posix.join('docs', posix.dirname(page));
-  const target = posix.join(folder, href);
+  const source = [...OUTSIDE_PAGES].find(([, path]) => path === page)?.[0] ?? `docs/${page}`;
+  const target = posix.join(posix.dirname(source), href);
   const file = target.split('#')[0]!;
   if (!existsSync(join(root, file))) throw new Error(`dead link in ${page}: ${href}`);
-  if (file === 'ARCHITECTURE.md') return target.replace(file, '/architecture.md');
+  if (OUTSIDE_PAGES.has(file)) return target.replace(file, `/${OUTSIDE_PAGES.get(file)}`);
   if (/^docs\/.*\.md$/.test(file)) return target.slice('docs'.length);
   if (/^docs\/[\w-]+\.yml$/.test(file)) return href;
   return sourceUrl ? `${sourceUrl}/${target}` : null;

@@ -1,5 +1,5 @@
 // The rows that describe the files, folders and links of `kontiki run --dir`. They are stored as JSON, so the property names
-// are a format (docs/internals/formats.md).
+// are a format (src/FORMATS.md).
 
 import { chmodSync, chownSync } from 'node:fs';
 import { PATH_BYTES_MAX, shortened } from './long-paths.ts';

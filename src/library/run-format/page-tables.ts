@@ -1,4 +1,4 @@
-// The tables in which `kontiki run` keeps an application's data. They are a stored format (docs/internals/formats.md). An
+// The tables in which `kontiki run` keeps an application's data. They are a stored format (src/FORMATS.md). An
 // export reads them too.
 //
 //     number            bytes

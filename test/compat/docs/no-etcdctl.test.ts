@@ -18,7 +18,6 @@ const COMPATIBILITY: Readonly<Record<string, RegExp>> = {
   'docs/operate/permissions.md': /3\.4 sends no user/,
   'docs/reference/membership.md': /do the same/,
   'docs/reference/etcd.md': /./,
-  'docs/internals/test-coverage.md': /./,
 };
 
 function filesIn(dir: string): string[] {

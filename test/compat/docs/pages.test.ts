@@ -1,9 +1,18 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, globSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { referencePages } from '../../../scripts/docs/reference.ts';
 import { PROBLEM_NAMES } from '../../../src/shared/health/problems.ts';
-import { allSamples, commandsIn, originalOf, PAGES, samplesOf, textOf } from './pages.ts';
+import {
+  allSamples,
+  commandsIn,
+  originalOf,
+  PAGE_OF_CLIENT,
+  PAGES,
+  PAGES_BESIDE_CODE,
+  samplesOf,
+  textOf,
+} from './pages.ts';
 
 const found = (page: string, form: RegExp) => [...textOf(page).matchAll(form)].map(m => m[1]!);
 
@@ -18,7 +27,7 @@ function leadsSomewhere(page: string, link: string): boolean {
   return existsSync(target) && (anchor === undefined || anchorsOf(target).includes(anchor));
 }
 
-test.each([...PAGES, 'examples/README.md', 'test/README.md'])(
+test.each([...PAGES, ...PAGES_BESIDE_CODE, PAGE_OF_CLIENT, 'examples/README.md'])(
   'the links, files and scripts that %s names are there',
   page => {
     const { scripts } = JSON.parse(textOf('package.json'));
@@ -42,8 +51,15 @@ const CONTENTS = textOf('docs/contents.md');
 test('the contents list each English page', () => {
   const listed = [...linksOf(CONTENTS), 'docs/index.md', 'docs/contents.md'];
   const english = PAGES.filter(page => page.startsWith('docs/') && originalOf(page) === page);
+  const elsewhere = ['ARCHITECTURE.md', PAGE_OF_CLIENT, ...PAGES_BESIDE_CODE];
   // Two paths may share a page.
-  expect([...new Set(listed)].sort()).toEqual([...english, 'ARCHITECTURE.md'].sort());
+  expect([...new Set(listed)].sort()).toEqual([...english, ...elsewhere].sort());
+});
+
+test('the package has each page of the contents', () => {
+  const patterns: string[] = JSON.parse(textOf('package.json')).files;
+  const packed = globSync(patterns.filter(pattern => pattern.includes('md')));
+  expect(linksOf(CONTENTS).filter(page => !packed.includes(page))).toEqual([]);
 });
 
 test('among the paths, no page names the first releases', () => {

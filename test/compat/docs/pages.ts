@@ -1,6 +1,6 @@
 // The pages of the manual, and the code that stands in them.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 
 const SECTIONS = ['guide', 'operate', 'reference', 'internals', 'zh', 'zh/guide', 'zh/operate'].map(
   name => `docs/${name}`,
@@ -10,6 +10,11 @@ export const PAGES = ['.', 'docs', ...SECTIONS].flatMap(folder => {
   const names = readdirSync(folder).filter(name => name.endsWith('.md'));
   return names.map(name => (folder === '.' ? name : `${folder}/${name}`));
 });
+
+/** The pages that describe code, and so are beside it. */
+export const PAGES_BESIDE_CODE = globSync(['src/**/*.md', 'test/*.md']);
+
+export const PAGE_OF_CLIENT = 'packages/client/from-etcd3.md';
 
 /** Their samples need an etcd, a database, damaged data or a platform, and belong to the tests and proofs of their subject. */
 export const WITH_OWN_TESTS = [
@@ -23,14 +28,13 @@ export const WITH_OWN_TESTS = [
   'guide/existing-app',
   'guide/existing-image',
   'operate/three-machines',
-  'operate/from-preload',
+  'reference/older-releases',
   'guide/payload',
   'operate/deploy-with-disks',
   'reference/helm-app',
   'guide/stores',
   'operate/divergence',
   'reference/etcd',
-  'guide/from-etcd3',
   'reference/gateway',
   'operate/security',
   'operate/from-etcd',

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { PAGES, samplesOf } from '../docs/pages.ts';
+import { PAGE_OF_CLIENT, PAGES, samplesOf } from '../docs/pages.ts';
 import { Sandbox } from './sandbox.ts';
 
 /** These programs no longer run, and the changelog has their upgrade step. */
@@ -25,7 +25,8 @@ const recorded = readFileSync(join(import.meta.dirname, 'last-release.md'), 'utf
 /** Drops comments and layout, which the manual may change freely. */
 const codeOf = (text: string) => text.replace(/(^|\s)\/\/ .*/g, '').replace(/\s+/g, '');
 
-const manual = PAGES.flatMap(page => samplesOf(page, 'js', 'ts'))
+const manual = [...PAGES, PAGE_OF_CLIENT]
+  .flatMap(page => samplesOf(page, 'js', 'ts'))
   .map(({ text }) => codeOf(text))
   .join('');
 const changed = recorded.filter(({ text }) => !manual.includes(codeOf(text)));

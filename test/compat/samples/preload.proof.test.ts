@@ -20,7 +20,7 @@ import {
 } from '../../support/stored/preload-data.ts';
 import { commandsIn, filesOf, samplesOf, textOf } from '../docs/pages.ts';
 
-const PAGE = 'docs/operate/from-preload.md';
+const PAGE = 'docs/reference/older-releases.md';
 const LAST_WITH_PRELOAD = '0fc000e';
 /** Added after `kontiki backup now`, as by a job of the application. */
 const LATE_IDS = [5_000_000_000];
@@ -72,7 +72,7 @@ describe.runIf(hasHistory())('a database of the preload', { timeout: 300_000 }, 
       `users.providerId: ${PROVIDER_IDS.length + LATE_IDS.length}\nusers.postalCode: ${IDS.length}\n`,
     );
     const more = driver === 'sqlite3' ? ` ${inlineCode('AND CAST')}` : '';
-    const { text } = samplesOf(PAGE, 'sql')[0]!;
+    const { text } = samplesOf(PAGE, 'sql').find(one => one.text.startsWith('-- correct.sql'))!;
     writeFileSync(join(cwd, 'correct.sql'), text.replace(';\nCOMMIT', `${more}$&`));
     await shell(cwd, commandWith(`require('${driver}')`));
   }

@@ -138,7 +138,7 @@ describe.skipIf(ETCD === null || !hasOpenssl())('kontiki-client', { timeout: 120
   });
 
   // The last of these pages switches authentication on.
-  test.each(['docs/guide/from-etcd3.md', 'docs/guide/client.md'])(
+  test.each(['packages/client/from-etcd3.md', 'docs/guide/client.md'])(
     'the samples of %s print what they say, and end without close()',
     async page => {
       const program = samples(page, 'js').join('\n');

@@ -1,4 +1,4 @@
-// The invariants of docs/internals/backup-invariants.md, on seeded histories of a location in memory.
+// The invariants of src/library/node/backups/README.md, on seeded histories of a location in memory.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -304,18 +304,20 @@ describe('The retention', () => {
 });
 
 test('each invariant of the page is cited in the file that it names, and has a test here', () => {
-  const rows = readFileSync('docs/internals/backup-invariants.md', 'utf8')
+  const folder = 'src/library/node/backups';
+  const rows = readFileSync(`${folder}/README.md`, 'utf8')
     .split('\n')
     .filter(line => /^\| B\d/.test(line));
   const tests = readFileSync(new URL(import.meta.url), 'utf8');
   expect(rows).toHaveLength(11);
   for (const row of rows) {
     const id = row.split('|')[1]!.trim();
-    const links = [...row.matchAll(/`(#?\w+)` in \[.+?\]\(\.\.\/\.\.\/(.+?)\)/g)];
+    const links = [...row.matchAll(/`(#?\w+)` in \[.+?\]\((.+?)\)/g)];
     expect(links.length, id).toBeGreaterThan(0);
     for (const [, name, file] of links) {
-      expect(readFileSync(file!, 'utf8')).toContain(`${name}(`);
-      expect(readFileSync(file!, 'utf8')).toMatch(new RegExp(`(//|\\*) .*\\b${id}\\b`));
+      const source = readFileSync(`${folder}/${file}`, 'utf8');
+      expect(source).toContain(`${name}(`);
+      expect(source).toMatch(new RegExp(`(//|\\*) .*\\b${id}\\b`));
     }
     expect(tests).toMatch(new RegExp(`['"\`]${id}: `));
   }

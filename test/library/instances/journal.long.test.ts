@@ -1,4 +1,4 @@
-// The rules of the journal in the checkpoint store (docs/internals/acknowledging.md), with whole instances in virtual time.
+// The rules of the journal in the checkpoint store (src/library/instances/journal/README.md), with whole instances in virtual time.
 
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';

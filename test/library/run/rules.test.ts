@@ -1,4 +1,4 @@
-// The rules of docs/internals/run.md that the launcher decides, in virtual time. rules.long.test.ts has the slower cases.
+// The rules of src/library/run/README.md that the launcher decides, in virtual time. rules.long.test.ts has the slower cases.
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KontikiNode } from '../../../src/library/node/runtime/node.ts';

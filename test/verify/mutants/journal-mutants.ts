@@ -1,4 +1,4 @@
-// Bugs in the rules of the journal (docs/internals/acknowledging.md), each with the test that notices it.
+// Bugs in the rules of the journal (src/library/instances/journal/README.md), each with the test that notices it.
 
 import type { DirectedMutant } from './directed-mutants.ts';
 import { bug } from './instance-mutants.ts';

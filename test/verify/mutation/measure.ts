@@ -1,4 +1,4 @@
-// Mutates Kontiki's own code, and prints the mutants that no test fails (docs/internals/test-coverage.md).
+// Mutates Kontiki's own code, and prints the mutants that no test fails (test/COVERAGE.md).
 //
 //   node test/verify/mutation/measure.ts TARGET [--sample 300] [--seed TEXT] [--resume] [--source TEXT] [TEST FILE ...]
 //

@@ -53,7 +53,7 @@ test('a start rebuilds a database with a flipped bit in any record of members or
   }));
 
 test.each(Object.values(EXCEPTIONS))('the guarantees list the exception "%s"', row => {
-  expect(readFileSync('docs/internals/exceptions.md', 'utf8')).toContain(`\n| ${row}`);
+  expect(readFileSync('docs/reference/exceptions.md', 'utf8')).toContain(`\n| ${row}`);
 });
 
 test('a new leader whose timer reads a damaged lease stops with an error, and is rebuilt', () =>

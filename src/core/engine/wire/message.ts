@@ -25,7 +25,7 @@ import { beginFrame, endFrame } from './frame.ts';
 
 /**
  * The newest cluster format of this release. One number covers its peer messages, log and files. A new log or file
- * format is used only once an upgrade is finished (ADR 16). docs/internals/formats.md lists what each number added.
+ * format is used only once an upgrade is finished (ADR 16). src/FORMATS.md lists what each number added.
  */
 export const WIRE_VERSION = 14;
 /** The format of the previous release. Every peer must read it, and nothing is written in an older one. */

@@ -1,4 +1,4 @@
-// A record of the journal in the checkpoint store (docs/internals/acknowledging.md). This is a stored format:
+// A record of the journal in the checkpoint store (README.md). This is a stored format:
 //
 //   version (1 byte), cluster, after, covered, bytes (varints), a run of entries (wire/entry.ts), outcomes, CRC-32C of all that
 //

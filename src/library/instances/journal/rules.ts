@@ -1,4 +1,4 @@
-// The decisions about the journal (docs/internals/acknowledging.md): what a leader writes next, and what a successor
+// The decisions about the journal (README.md): what a leader writes next, and what a successor
 // reads from it. test/library/instances/journal-model.ts explores them together with the rules of the lease.
 
 import type { LogIndex } from '../../../core/engine/raft/types.ts';

@@ -1,5 +1,5 @@
 // The replicated record of the launchers and their releases, and its changes. It is stored as JSON, so the property names
-// are a format. The numbers of rules are those of docs/internals/run.md.
+// are a format. The names of rules are those of src/library/run/README.md.
 
 import type { NodeId } from '../../../core/engine/raft/types.ts';
 import type { FailedStart, ReleaseFailure } from '../../../shared/health/application.ts';

@@ -40,7 +40,7 @@ const READ_ROSTER = 'SELECT json FROM kontiki_run_roster';
 const COUNT_ROWS = `SELECT count(*) AS count FROM ${PAGES}`;
 const TABLES = `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB '_kontiki*'`;
 const OF_LIBRARY =
-  'the data directory or the backup belongs to a program that uses Kontiki as a library or a preload. Write its database to a file with `kontiki backup export`, put that file at the path of --file, and use a new data directory and backup location. After a preload, its numbers may need a correction (docs/operate/from-preload.md).';
+  'the data directory or the backup belongs to a program that uses Kontiki as a library or a preload. Write its database to a file with `kontiki backup export`, put that file at the path of --file, and use a new data directory and backup location. After a preload, its numbers may need a correction (docs/reference/older-releases.md#correct-the-numbers).';
 
 export class RunState {
   /** The number of local reads that have failed. After one, the state may have been repaired. */

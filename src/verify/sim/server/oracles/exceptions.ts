@@ -1,4 +1,4 @@
-// The exceptions to the invariants across clusters. Each is a row of docs/internals/exceptions.md, and a test
+// The exceptions to the invariants across clusters. Each is a row of docs/reference/exceptions.md, and a test
 // checks that the row exists.
 
 import { type ServerConfig, splitList } from '../../../../etcd/server/config/config.ts';

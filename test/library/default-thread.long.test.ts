@@ -113,3 +113,19 @@ test("in a CommonJS bundle, a thread's warning reaches the listeners of the proc
   const outcome = await outcomeOf({ before, bundle: 'cjs' });
   expect(outcome).toEqual({ threads: 2, warnings: [warning, warning], n: 7 });
 });
+
+test('a change of the working directory during the start moves no data', async () => {
+  const before = `import * as fs from 'node:fs';
+    process.once('worker', () => (fs.mkdirSync('other'), process.chdir('other')));`;
+  const during = "seen.files = fs.readdirSync('.');";
+  expect(await outcomeOf({ before, during })).toMatchObject({ threads: 2, files: [], n: 7 });
+});
+
+test('a node whose secret file is gone by the time it opens runs without its thread', async () => {
+  const before = `import * as fs from 'node:fs';
+    fs.writeFileSync('secret', secret, { mode: 0o600 });
+    const transports = [1, 2].map(() => tcpTransport({ secret: { file: 'secret' } }));
+    fs.rmSync('secret');
+    optionsOf = id => ({ transport: transports[id - 1] });`;
+  expect(await outcomeOf({ before })).toMatchObject({ n: 7 });
+});

@@ -16,8 +16,14 @@ import { madeFromRecipe } from './recipes.ts';
 export function fileStorage(dir: string): StorageKind {
   if (typeof dir !== 'string' || dir === '') throw wrongValue('dir', dir, "a directory's path");
   checkExpandedOrFound('dir', dir);
-  const storage = directoryStorage(systemHost, dir, () => new NodeDisk(dir));
-  return madeFromRecipe({ ...storage, recipe: dir, machineDirectory: resolve(dir, DATABASE_DIR) });
+  // The program may change its working directory before the node opens, or before its thread does.
+  const root = resolve(dir);
+  const storage = directoryStorage(systemHost, dir, () => new NodeDisk(root));
+  return madeFromRecipe({
+    ...storage,
+    recipe: root,
+    machineDirectory: resolve(root, DATABASE_DIR),
+  });
 }
 
 /**

@@ -21,9 +21,11 @@ import type { DiskMembers } from './join/disk-members.ts';
 import { namedMembersOf } from './join/disk-settings.ts';
 
 const port = parentPort!;
-// The first message tells the parent thread that this is the right program.
-port.postMessage([]);
 const { options, memory, queries, dnsOrder } = workerData as ThreadData;
+// This reads the files of keys again. If one is gone by now, the thread does not start, and a default node runs without it.
+const transport = tcpTransport(options.links);
+// The first message tells the parent thread that this is the right program, and that it has started.
+port.postMessage([]);
 setDefaultResultOrder(dnsOrder);
 process.removeAllListeners('warning');
 process.on('warning', ({ message, name, code }: NodeJS.ErrnoException) => {
@@ -40,7 +42,7 @@ const opener: ReplicaOpener = new ReplicaOpener({
   surroundings: { ...systemSurroundings, named: members && namedMembersOf(members, addressOf) },
   kinds: () => ({
     storage: fileStorage(options.directory),
-    transport: tcpTransport(options.links),
+    transport,
   }),
 });
 

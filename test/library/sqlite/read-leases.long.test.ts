@@ -3,7 +3,8 @@
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Clock } from '../../../src/core/base/clock.ts';
-import { LEASE_MS } from '../../../src/core/engine/driver/leases/lease-cell.ts';
+import { LEASE_MS, LeaseCell } from '../../../src/core/engine/driver/leases/lease-cell.ts';
+import { joinCluster } from '../../../src/library/entry/index.ts';
 import { SharedStates } from '../../../src/library/node/machine/dev-checks.ts';
 import { leaseFormOf } from '../../../src/library/node/open/lease-form.ts';
 import {
@@ -22,6 +23,7 @@ import {
 } from '../../../src/library/sqlite/index.ts';
 import { oneWriterDatabase } from '../../../src/library/sqlite/machine/sqlite-database.ts';
 import { giveCrashHints } from '../../support/crash-hints.ts';
+import { testDirectory } from '../../support/directories.ts';
 import { Counter, NodeCluster } from '../../support/node-cluster.ts';
 import { openInVirtualThread } from '../../support/virtual-thread.ts';
 
@@ -261,4 +263,19 @@ test('only sqliteDatabase() has read leases, and not that of kontiki run', () =>
   ];
   const forms = machines.map(machine => leaseFormOf({ machine, leaseReads: true }));
   expect(forms).toEqual(['full', undefined, undefined, undefined]);
+});
+
+test.each([true, false])('joinCluster() passes leaseReads: %s on', async leaseReads => {
+  const asked = vi.spyOn(LeaseCell.prototype, 'endFromNow');
+  const covered = vi.spyOn(LeaseCell.prototype, 'coverFirstReads');
+  await using node = await joinCluster({
+    name: 'leases',
+    machine: sqliteDatabase(),
+    dataDir: testDirectory(),
+    isolated: true,
+    logger: {},
+    leaseReads,
+  });
+  await database(node).get('SELECT 1');
+  expect([asked, covered].map(spy => spy.mock.calls.length > 0)).toEqual([leaseReads, leaseReads]);
 });

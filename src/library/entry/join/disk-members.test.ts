@@ -95,3 +95,7 @@ test('refuseEmptyCluster concerns only nodes with disks that are not isolated', 
   expect(planJoin({ name: 'orders' }, platform).options.refuseEmptyCluster).toBeUndefined();
   expect(() => checkJoinOptions({ name: 'a', refuseEmptyCluster: true })).toThrow('needs dataDir');
 });
+
+test('leaseReads: true needs a disk', () => {
+  expect(() => checkJoinOptions({ name: 'a', leaseReads: true })).toThrow('needs dataDir');
+});

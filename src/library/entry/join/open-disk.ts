@@ -50,7 +50,7 @@ export async function openOnDisk(
   signal: AbortSignal,
   recoverFrom?: string,
 ): Promise<Node> {
-  const { dataDir, runJobs, refuseEmptyCluster = false, drainMs = DRAIN_MS } = options;
+  const { dataDir, runJobs, leaseReads, refuseEmptyCluster = false, drainMs = DRAIN_MS } = options;
   checkBackupPlace(options);
   const { address: _, ...shared } = nodeOptionsOf(options);
   const { members, settings } = await diskSetUp(options, planned);
@@ -62,6 +62,7 @@ export async function openOnDisk(
     refuseEmptyCluster,
     drainMs,
     ...(runJobs !== undefined && { runJobs }),
+    ...(leaseReads !== undefined && { leaseReads }),
   } as OpenOptions<AnyStateMachine>;
   if (recoverFrom !== undefined) await recoverAtStart(recoverFrom, members, dataDir!, all);
   let node: Node | undefined;

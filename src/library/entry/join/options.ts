@@ -51,6 +51,11 @@ export interface JoinOptions<M extends AnyStateMachine = NoMachine>
    * delays no other node. Default: true for SQLite, if a thread can start. A URL names a separate bundle of `kontiki/thread`.
    */
   readonly thread?: boolean | URL | undefined;
+  /**
+   * With `dataDir`: true lets all reads of a sqliteDatabase() use a read lease, and false none. By default, only the reads that
+   * directly follow a result use one.
+   */
+  readonly leaseReads?: boolean | undefined;
   /** The replicas' shared secret, of 16 characters or more. Default: `KONTIKI_SECRET` or `KONTIKI_SECRET_FILE`. */
   readonly secret?: string | { readonly file: string } | undefined;
   /** Certificates for mutual TLS, in place of the secret. */
@@ -92,6 +97,7 @@ const SWITCHES = [
   'isolated',
   'handleSignals',
   'refuseEmptyCluster',
+  'leaseReads',
 ] as const;
 /** The options that have no meaning for a node with a disk. */
 const INSTANCE_OPTIONS = ['checkpoint', 'zone', 'voters', 'handOverMs', 'onYield'] as const;
@@ -116,6 +122,7 @@ export function checkJoinOptions(options: AnyJoinOptions): void {
   else if (isDurable(options.machine)) throw needsDiskError();
   else if (options.refuseEmptyCluster === true) throw invalid('refuseEmptyCluster needs dataDir.');
   else if (options.thread) throw invalid('thread needs dataDir.');
+  else if (options.leaseReads === true) throw invalid('leaseReads needs dataDir.');
   checkThread(options.thread);
   checkNames(checkpoint, ['leaseMs', 'everyMs', 'timeoutMs']);
   for (const option of SWITCHES) {

@@ -59,6 +59,8 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   readonly declared: DeclaredMembership | undefined;
   readonly sessionCallers = new SessionCallers();
   readonly #log: LogProxy;
+  /** The thread's lease lasts until it has got the call, but must serve no further read. */
+  #isKilled = false;
   /** Empty once the thread has ended, or while it does not answer. */
   readonly statuses: NodeReplica['statuses'] = {
     all: (...args) => this.#query('statuses', ...args) ?? [],
@@ -166,6 +168,7 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   }
 
   kill(): Promise<void> {
+    this.#isKilled = true;
     return this.#ended(this.#rpc.call('kill'));
   }
 
@@ -182,7 +185,7 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   }
 
   get leaseCell(): NodeDriver['leaseCell'] {
-    return this.#isOver ? undefined : this.#thread.status.leaseCell;
+    return this.#isOver || this.#isKilled ? undefined : this.#thread.status.leaseCell;
   }
 
   get history(): History | undefined {

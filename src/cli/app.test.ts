@@ -30,6 +30,11 @@ async function cli(args: string[], env: Record<string, string> = {}, input = '')
   return { code, stdout, stderr };
 }
 
+test('a mistyped flag gets a suggestion in the spelling of the help', async () => {
+  const { stderr } = await cli(['run', '--port-varible', 'X', '--', 'true']);
+  expect(stderr).toContain('did you mean --port-variable?');
+});
+
 describe('an argument with U+FFFD', () => {
   // Its parameter stops the statement before any connection.
   const STATEMENT = "SELECT ?, 'Z\ufffdrich'";

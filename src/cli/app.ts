@@ -234,13 +234,18 @@ function application(args: readonly string[]): Application<CliContext> {
           withoutPasswords(text_en.noCommandRegisteredForInput(unknown), args),
         exceptionWhileParsingArguments(error, hasColor) {
           const text = text_en.exceptionWhileParsingArguments.call(this, error, hasColor);
-          return withoutPasswords(text, args);
+          return withoutPasswords(withKebabSuggestions(text), args);
         },
         exceptionWhileLoadingCommandFunction: crashText,
         exceptionWhileRunningCommand: crashText,
       },
     },
   });
+}
+
+/** The parser suggests flags by their names in the code, such as `--dataDir`, but the help and the manual write `--data-dir`. */
+function withKebabSuggestions(text: string): string {
+  return text.replace(/(?<=did you mean.*--\w+)[A-Z]/g, letter => `-${letter.toLowerCase()}`);
 }
 
 function crashText(error: unknown): string {

@@ -66,8 +66,8 @@ export function isProof(given: Uint8Array, key: Uint8Array, statement: string): 
   return given.length === PROOF_BYTES && timingSafeEqual(given, proofOf(key, statement));
 }
 
-/** The home comes first, because its copy outlives a reboot and a container. */
-function privateFiles(): readonly string[] {
+/** The paths of the copies. The home comes first, because its copy outlives a reboot and a container. */
+export function privateFiles(): readonly string[] {
   const user = process.geteuid?.();
   const shared = user === undefined ? [] : ['/dev/shm', '/tmp'];
   places ??= [

@@ -17,6 +17,7 @@ import { type EarlierFolder, findEarlierFolder, type Paths } from './folder/earl
 import { FolderAttachment } from './folder/folder-attachment.ts';
 import { type FolderSettings, type Layout, layoutOf } from './folder/layout.ts';
 import { LocalFolder } from './folder/local-folder.ts';
+import { watchOutsideFiles } from './folder/outside-files.ts';
 import { FileAttachment } from './wal/file-attachment.ts';
 import type { Attachment } from './wal/follow-database.ts';
 
@@ -88,9 +89,10 @@ function takeFile(path: string, dataDir: string, log: Log): Data {
 
 function takeFolder(layout: Layout, nodePaths: readonly string[], log: Log): Data {
   const local = new LocalFolder(layout, log);
+  watchOutsideFiles(local, nodePaths);
   return {
     local,
-    attachment: () => new CheckedAttachment(new FolderAttachment(local, log), local, nodePaths),
+    attachment: () => new CheckedAttachment(new FolderAttachment(local, log), local),
   };
 }
 

@@ -609,7 +609,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning:
       'A file was written to a volume of the container, but outside --dir. It is not replicated, so a failover loses it.',
     advice:
-      "Set the application's own variable for that path to a place in --dir, and move the files there on the active node. If they may be lost, restart each node with --ignore for their absolute path.",
+      "Set the application's own variable for that path to a place in --dir, and move the files from the node that reports them into the active node's folder. If they may be lost, restart each node with --ignore for their absolute path.",
   },
   FOLDER_EMPTY: {
     only: 'library',

@@ -161,8 +161,8 @@ export const DETAILS: readonly (readonly [english: string, chinese: string])[] =
   ['could not be started with {}: {}', '无法用 {1} 启动：{2*}'],
   ['there is no such program', '没有这个程序'],
   [
-    'nothing listens on port {} of loopback{}. The application must listen on $PORT. If it takes a flag or another variable, pass $PORT on with sh -c',
-    '没有程序监听回环地址的端口 {1}{2*}。应用必须监听 $PORT。如果它使用参数或其他变量，请用 sh -c 传入 $PORT',
+    'nothing listens on port {} of loopback{}. The application must listen on $PORT. If it takes another variable, give its exact name to --port-variable. If it takes a flag, pass $PORT on with sh -c',
+    '没有程序监听回环地址的端口 {1}{2*}。应用必须监听 $PORT。如果它使用其他变量，请把准确的变量名传给 --port-variable；如果它使用参数，请用 sh -c 传入 $PORT',
   ],
   ['. It may still be starting, or hang', '。它可能仍在启动，或已卡住'],
   [', but it listens on {}', '，但它监听了 {1*}'],

@@ -1,4 +1,4 @@
-// The problems that the active node finds in its folder. Each stays in the verdict until it is cleared, or the epoch ends.
+// The problems that a launcher finds around its folder. Each stays in the verdict until it is cleared.
 
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import type { ProblemName } from '../../../shared/health/report.ts';

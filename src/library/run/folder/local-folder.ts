@@ -54,7 +54,9 @@ export class LocalFolder extends LocalData implements ApplicationData {
   readonly layout: Layout;
   readonly fileSystem: FileSystem | null;
   readonly costs = new PathCosts();
+  /** The problems of the running epoch. */
   readonly problems = new FolderProblems();
+  readonly lastingProblems = new FolderProblems();
   /** What write() has put at the path. Null once the folder has left it. */
   written: { readonly stored: StoredPages; readonly tree: Tree } | null = null;
   /** The batch of the written tree, while an epoch follows the folder and afterwards. */

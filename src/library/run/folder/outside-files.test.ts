@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { testDirectory } from '../../../../test/support/directories.ts';
 import { inSlices } from '../copy/steps.ts';
 import { layoutOf } from './layout.ts';
-import { findOutsideFiles } from './outside-files.ts';
+import { findAndRemember, findOutsideFiles } from './outside-files.ts';
 
 const MOUNTS = {
   data: 'ext4',
@@ -43,3 +43,21 @@ onUnix(
     expect(await found(['data/old'], Date.now() + 60_000)).toEqual([]);
   },
 );
+
+onUnix('rule outside-files: a later launcher reports a file until it is gone', async () => {
+  const top = fs.realpathSync(testDirectory());
+  const marker = join(testDirectory(), 'marker');
+  const layout = layoutOf({ dir: join(top, 'app'), files: [], ignored: [] }, {});
+  const search = (since: number) =>
+    inSlices(
+      findAndRemember({ layout, own: [], mounts: [{ path: top, type: 'ext4' }], since }, marker),
+    );
+  const upload = join(top, 'upload');
+  const later = Date.now() + 60_000;
+  fs.writeFileSync(upload, '');
+  expect(await search(later)).toEqual([]);
+  expect(await search(Date.now() - 60_000)).toEqual([upload]);
+  expect(await search(later)).toEqual([upload]);
+  fs.rmSync(upload);
+  expect([await search(later), fs.existsSync(marker)]).toEqual([[], false]);
+});

@@ -131,5 +131,6 @@ export function problemsOf(
         `${pathsText(facts.roster, misplaced, nameOf)}.`,
     ),
     ...(file.problems?.all ?? []),
+    ...(file.lastingProblems?.all ?? []),
   ];
 }

@@ -60,6 +60,8 @@ export interface ApplicationData {
   readonly database: string | undefined;
   /** Those that the running epoch has found in a folder. */
   readonly problems?: { readonly all: readonly LocalProblem[] };
+  /** Those that outlast an epoch. */
+  readonly lastingProblems?: { readonly all: readonly LocalProblem[] };
   find(): Found | Promise<Found>;
   /** Rule `compare-first`: whether data that find() calls foreign is still the launcher's own, with other times. */
   hasOnlyOwn?(stored: StoredPages): Promise<boolean>;

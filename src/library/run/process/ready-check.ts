@@ -47,7 +47,7 @@ export function silenceText(port: number, ready: ReadyCheck, found: readonly num
   const advice =
     typeof ready === 'number'
       ? 'The application must listen on the port of --ready, at 127.0.0.1'
-      : 'The application must listen on $PORT. If it takes a flag or another variable, pass $PORT on with sh -c';
+      : 'The application must listen on $PORT. If it takes another variable, give its exact name to --port-variable. If it takes a flag, pass $PORT on with sh -c';
   return `nothing listens on port ${wanted} of loopback${seen}. ${advice}`;
 }
 

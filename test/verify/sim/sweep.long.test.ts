@@ -12,7 +12,7 @@ type Plan = NonNullable<Parameters<typeof sweep>[0]['plan']>;
 
 /** What speaks only when something is broken, and what other stacks look at. */
 const ELSEWHERE =
-  /^(A-24 undecided|effects|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|schema|stopped|holder|due|map|founding|handOver|settles|declared|flapping|reportedLoss|chosenBackup|resized|restored|snapshotIsolated|noLoss|outage)$/;
+  /^(A-24 undecided|effects|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|schema|stopped|holder|due|map|founding|handOver|settles|declared|flapping|reportedLoss|chosenBackup|resized|restored|snapshotIsolated|noLoss|outage|readLease)$/;
 const OF_SERVERS = [
   'access',
   'released',

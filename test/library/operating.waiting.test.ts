@@ -12,6 +12,7 @@ import { runHere } from '../cli/program.ts';
 import { Authority, hasOpenssl } from '../support/certificates.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
+import { sampledInCi } from '../support/proof.ts';
 
 const OLD = 'the old secret of the members';
 const NEW = 'the new secret of the members';
@@ -128,13 +129,18 @@ describe('nodes with disks', { timeout: 180_000 }, () => {
     expect(await service.values(ALL)).toEqual(['first']);
   });
 
-  test.each([
-    ['sqliteDatabase', () => sqliteDatabase()],
-    [
-      'sqliteMachine',
-      () => sqliteMachine({ migrations: ['CREATE TABLE t (a)'], commands: { nothing() {} } }),
-    ],
-  ])('`kontiki recover` salvages %s() from its database alone', async (_, machine) => {
+  test.each(
+    sampledInCi(
+      [
+        ['sqliteDatabase', () => sqliteDatabase()],
+        [
+          'sqliteMachine',
+          () => sqliteMachine({ migrations: ['CREATE TABLE t (a)'], commands: { nothing() {} } }),
+        ],
+      ],
+      (_, i) => i === 0,
+    ),
+  )('`kontiki recover` salvages %s() from its database alone', async (_, machine) => {
     const service = await Service.of(3, () => ({ machine: machine() }));
     await service.stop(ALL);
     await service.lose([1, 2]);

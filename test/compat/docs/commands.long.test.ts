@@ -8,6 +8,7 @@ import { afterAll, expect, test } from 'vitest';
 import { COMPILE_CACHE } from '../../support/compile-cache.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
+import { IS_PROOF, sampledInCi } from '../../support/proof.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { RunningProgram } from '../../support/running-program.ts';
 import { Sandbox } from '../programs/sandbox.ts';
@@ -218,6 +219,8 @@ test('the reference on TLS: the certificate is of its CA, for its address', asyn
 });
 
 const SIMULATIONS = commandsOf('docs/internals/simulator.md');
+/** The proof runs them all. */
+if (!IS_PROOF) for (const line of SIMULATIONS) tried.add(line);
 /** test/verify/lab-kit/command.proof.test.ts runs these. */
 for (const line of ['docs/guide/lab.md', 'docs/guide/lab-service.md'].flatMap(page =>
   commandsOf(page),
@@ -227,7 +230,7 @@ for (const line of ['docs/guide/lab.md', 'docs/guide/lab-service.md'].flatMap(pa
 for (const line of commandsOf('docs/reference/run.md'))
   if (line.includes('/data/app')) tried.add(line);
 
-test.each(SIMULATIONS)(
+test.each(sampledInCi(SIMULATIONS, (_, i) => i < 2))(
   'the pages of the simulator: %s',
   async line => {
     if (line.endsWith('--open')) await start(line).says('http://127.0.0.1');

@@ -33,40 +33,44 @@ describe.runIf(hasHistory())('instances of the last release', { timeout: 300_000
     older = await load(LAST_RELEASE);
   }, 120_000);
 
-  test.each(['none', 'shared'] as const)('roll forth and back with the store %s', async store => {
-    const service = await WrittenService.create(3, store);
-    await service.start(THREE, { release: older });
-    await service.roll({ ...TODAY, finishUpgrade: false });
-    await service.roll({ release: older });
-    await service.roll(TODAY);
-    await finishesUpgrade(service);
-    await service.expectNoLoss();
-    if (store === 'none') return;
-    await service.killAll();
-    await service.start(THREE, TODAY);
-    await service.expectNoLoss();
-  });
+  test.each(sampledInCi(['none', 'shared'] as const, store => store === 'shared'))(
+    'roll forth and back with the store %s',
+    async store => {
+      const service = await WrittenService.create(3, store);
+      await service.start(THREE, { release: older });
+      await service.roll({ ...TODAY, finishUpgrade: false });
+      await service.roll({ release: older });
+      await service.roll(TODAY);
+      await finishesUpgrade(service);
+      await service.expectNoLoss();
+      if (store === 'none') return;
+      await service.killAll();
+      await service.start(THREE, TODAY);
+      await service.expectNoLoss();
+    },
+  );
 
-  test('roll with stateOnEveryInstance: false, and their guests get the state', async () => {
-    const service = await WrittenService.create(6, 'none');
-    const guests = { release: older, stateOnEveryInstance: false };
-    await service.start(THREE, guests);
-    await service.start([3], guests);
-    await service.start([4, 5], guests);
-    const guestCount = (i: number): number =>
-      service.nodes.get(i)!.instances.filter(({ isGuest }) => isGuest).length;
-    expect(guestCount(0)).toBe(2);
-    await service.close(0);
-    await service.start([0], TODAY);
-    const added = service.nodes.get(0)!;
-    expect(added.instances).toContainEqual(
-      expect.objectContaining({ id: added.id, isGuest: false }),
-    );
-    await service.roll(TODAY);
-    await finishesUpgrade(service);
-    expect(guestCount(0)).toBe(0);
-    await service.expectNoLoss();
-  });
+  if (IS_PROOF)
+    test('roll with stateOnEveryInstance: false, and their guests get the state', async () => {
+      const service = await WrittenService.create(6, 'none');
+      const guests = { release: older, stateOnEveryInstance: false };
+      await service.start(THREE, guests);
+      await service.start([3], guests);
+      await service.start([4, 5], guests);
+      const guestCount = (i: number): number =>
+        service.nodes.get(i)!.instances.filter(({ isGuest }) => isGuest).length;
+      expect(guestCount(0)).toBe(2);
+      await service.close(0);
+      await service.start([0], TODAY);
+      const added = service.nodes.get(0)!;
+      expect(added.instances).toContainEqual(
+        expect.objectContaining({ id: added.id, isGuest: false }),
+      );
+      await service.roll(TODAY);
+      await finishesUpgrade(service);
+      expect(guestCount(0)).toBe(0);
+      await service.expectNoLoss();
+    });
 
   describe('with requireLease: false', () => {
     test.each(sampledInCi(['shared', 'isolated'] as const, store => store === 'shared'))(

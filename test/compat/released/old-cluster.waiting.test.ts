@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { FORMATS_MIN } from '../../../src/core/engine/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { pause } from '../../support/process-wait.ts';
+import { sampledInCi } from '../../support/proof.ts';
 import { LAST_RELEASE, type Released } from '../../support/released.ts';
 import {
   type Extra,
@@ -46,12 +47,17 @@ test('a node with a disk waits beside 0.12, and can go back to it', WAIT, async 
   expect([await nodes[2].map('m').get('k'), lock.signal.aborted]).toEqual(['kept', false]);
 });
 
-test.each([
-  ['0fc000e', 'none', {}],
-  ['0fc000e', 'shared', {}],
-  ['0fc000e', 'isolated', {}],
-  [LAST_RELEASE, 'none', { finishUpgrade: false }],
-] as const)(
+test.each(
+  sampledInCi(
+    [
+      ['0fc000e', 'none', {}],
+      ['0fc000e', 'shared', {}],
+      ['0fc000e', 'isolated', {}],
+      [LAST_RELEASE, 'none', { finishUpgrade: false }],
+    ] as const,
+    ([, store]) => store === 'none',
+  ),
+)(
   'an instance waits beside %s, with the store %s and %j',
   { timeout: 180_000 },
   async (commit, store, extra) => {

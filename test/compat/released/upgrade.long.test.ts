@@ -92,21 +92,22 @@ if (IS_PROOF)
     300_000,
   );
 
-test.skipIf(!hasHistory())(
-  'a member that is updated beside those of 0.12 names the step, and can go back',
-  () =>
-    underLoad('0fc000e', async ({ before, now, workload }) => {
-      expect(await before.member(0).terminate()).toBe(0);
-      const identity = identityOf(before, 0);
-      now.spawn(0);
-      await now.member(0).waitForOutput('Upgrade all nodes to 0.13 first');
-      await workload.timeToWrite(20_000);
-      expect((await fetch(`http://${now.endpoints[0]}/readyz`)).status).toBe(503);
-      await change(now, before, 0);
-      expect(identityOf(before, 0)).toBe(identity);
-    }),
-  300_000,
-);
+if (IS_PROOF)
+  test.skipIf(!hasHistory())(
+    'a member that is updated beside those of 0.12 names the step, and can go back',
+    () =>
+      underLoad('0fc000e', async ({ before, now, workload }) => {
+        expect(await before.member(0).terminate()).toBe(0);
+        const identity = identityOf(before, 0);
+        now.spawn(0);
+        await now.member(0).waitForOutput('Upgrade all nodes to 0.13 first');
+        await workload.timeToWrite(20_000);
+        expect((await fetch(`http://${now.endpoints[0]}/readyz`)).status).toBe(503);
+        await change(now, before, 0);
+        expect(identityOf(before, 0)).toBe(identity);
+      }),
+    300_000,
+  );
 
 if (IS_PROOF)
   test.skipIf(!hasHistory())(

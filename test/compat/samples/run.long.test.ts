@@ -103,14 +103,15 @@ describe.each(RELEASES_WITH_RUN)('data that %s has stored', release => {
     },
   );
 
-  test('empty members restore the backup, and its log across a failover', async () => {
-    using backup = new Sample(release, 'run-backup');
-    await using cluster = await Launchers.create(3, undefined, PEER_PORTS);
-    await cluster.startAll({ flags: ['--backup', backup.directory] });
-    const member = await cluster.active();
-    await expectContents(member);
-    expect(await member.call('add', 'a')).toBe(1);
-  });
+  if (IS_PROOF || release === RELEASES_WITH_RUN.at(-1))
+    test('empty members restore the backup, and its log across a failover', async () => {
+      using backup = new Sample(release, 'run-backup');
+      await using cluster = await Launchers.create(3, undefined, PEER_PORTS);
+      await cluster.startAll({ flags: ['--backup', backup.directory] });
+      const member = await cluster.active();
+      await expectContents(member);
+      expect(await member.call('add', 'a')).toBe(1);
+    });
 });
 
 describe.each(RELEASES_WITH_FOLDER)('a folder that %s has stored', release => {
@@ -158,14 +159,15 @@ describe('a move that 0.13 has made or begun', () => {
     expect(await lagging.call('add', 'renamed')).toBe(8);
   });
 
-  test('--dir restores the backup of that cluster, whose log has the move', async () => {
-    using backup = new Sample('68ec00e', 'run-gained-backup');
-    await using cluster = await restoring(backup);
-    await Promise.all(cluster.members.map(member => member.start(withDir(member)).ready()));
-    const active = await cluster.active();
-    await expectFolder(active);
-    expect(await active.call('get', 'renamed')).toBe(7);
-  });
+  if (IS_PROOF)
+    test('--dir restores the backup of that cluster, whose log has the move', async () => {
+      using backup = new Sample('68ec00e', 'run-gained-backup');
+      await using cluster = await restoring(backup);
+      await Promise.all(cluster.members.map(member => member.start(withDir(member)).ready()));
+      const active = await cluster.active();
+      await expectFolder(active);
+      expect(await active.call('get', 'renamed')).toBe(7);
+    });
 
   // 0.13 has refused the first and the third member, and the second has waited for the folder. The third had its file in `app`.
   test('--file-only takes back the folders that were renamed halfway', async () => {
@@ -185,15 +187,16 @@ describe('a move that 0.13 has made or begun', () => {
     expect(await first.call('add', 'a')).toBe(1);
   });
 
-  test('empty members that restore the backup of that cluster refuse --dir, write no backup, and then start with --file-only', async () => {
-    using backup = new Sample('68ec00e', 'run-halfway-backup');
-    await using cluster = await restoring(backup);
-    const steps = 'backups of a cluster with one file.*with --file-only.*a new backup location';
-    await expectRefusedRestore(cluster, backup, withDir, steps);
-    await cluster.startAll();
-    await expectContents(await cluster.active());
-    expect(cluster.members.flatMap(launcherFolders)).toEqual(Array(3).fill('data.db.kontiki'));
-  });
+  if (IS_PROOF)
+    test('empty members that restore the backup of that cluster refuse --dir, write no backup, and then start with --file-only', async () => {
+      using backup = new Sample('68ec00e', 'run-halfway-backup');
+      await using cluster = await restoring(backup);
+      const steps = 'backups of a cluster with one file.*with --file-only.*a new backup location';
+      await expectRefusedRestore(cluster, backup, withDir, steps);
+      await cluster.startAll();
+      await expectContents(await cluster.active());
+      expect(cluster.members.flatMap(launcherFolders)).toEqual(Array(3).fill('data.db.kontiki'));
+    });
 });
 
 // run-1 is the folder of a cluster of one of 0.12, with its continuous backup. It has had a batch of several parts, and

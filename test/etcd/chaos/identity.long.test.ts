@@ -8,6 +8,7 @@ import { runHere } from '../../cli/program.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 
 const text = new TextDecoder();
 const FENCED = 'This one has closed its peer connections';
@@ -125,25 +126,26 @@ test.concurrent('members that all come back at new addresses find each other, al
   await story.expectAll();
 });
 
-test.concurrent('a member that was away while another was replaced twice finds it', {
-  timeout: 180_000,
-}, async () => {
-  await using story = await Story.start(5);
-  const { cluster } = story;
-  await cluster.kill(4);
-  for (let times = 0; times < 2; times++) {
-    await story.cluster.member(1).loseDisk();
-    cluster.spawn(1);
-    await story.isBack(1);
-    await story.write(5);
-  }
-  cluster.spawn(4);
-  await cluster.serving(4);
-  await cluster.kill(2);
-  await cluster.kill(3);
-  await story.writesResume();
-  await story.expectAll();
-});
+if (IS_PROOF)
+  test.concurrent('a member that was away while another was replaced twice finds it', {
+    timeout: 180_000,
+  }, async () => {
+    await using story = await Story.start(5);
+    const { cluster } = story;
+    await cluster.kill(4);
+    for (let times = 0; times < 2; times++) {
+      await story.cluster.member(1).loseDisk();
+      cluster.spawn(1);
+      await story.isBack(1);
+      await story.write(5);
+    }
+    cluster.spawn(4);
+    await cluster.serving(4);
+    await cluster.kill(2);
+    await cluster.kill(3);
+    await story.writesResume();
+    await story.expectAll();
+  });
 
 test.concurrent('a copy of a member stays outside while its original is there', {
   timeout: 120_000,
@@ -170,25 +172,26 @@ test.concurrent('a copy of a member stays outside while its original is there', 
   expect(original.output()).not.toContain(FENCED);
 });
 
-test.concurrent('members without volumes keep all data when each restart waits until the last member is ready', {
-  timeout: 120_000,
-}, async () => {
-  await using story = await Story.start(3);
-  const { cluster } = story;
-  for (const member of cluster.members.keys()) {
-    await story.cluster.member(member).loseDisk();
-    cluster.spawn(member);
-    const probe = `http://${cluster.endpoints[member]}/readyz`;
-    await until(`${probe} says yes`, () =>
-      fetch(probe).then(
-        ({ ok }) => ok,
-        () => false,
-      ),
-    );
-  }
-  await story.write(5);
-  await story.expectAll();
-});
+if (IS_PROOF)
+  test.concurrent('members without volumes keep all data when each restart waits until the last member is ready', {
+    timeout: 120_000,
+  }, async () => {
+    await using story = await Story.start(3);
+    const { cluster } = story;
+    for (const member of cluster.members.keys()) {
+      await story.cluster.member(member).loseDisk();
+      cluster.spawn(member);
+      const probe = `http://${cluster.endpoints[member]}/readyz`;
+      await until(`${probe} says yes`, () =>
+        fetch(probe).then(
+          ({ ok }) => ok,
+          () => false,
+        ),
+      );
+    }
+    await story.write(5);
+    await story.expectAll();
+  });
 
 test.concurrent('the data of one member goes on alone when a person says so, and the others come back empty', {
   timeout: 120_000,

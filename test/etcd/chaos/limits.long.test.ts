@@ -9,7 +9,7 @@ import { op, prefixRange } from '../../../src/etcd/client/operations.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { onQuietMachine, sampledInCi, seedRange } from '../../support/proof.ts';
+import { IS_PROOF, onQuietMachine, sampledInCi, seedRange } from '../../support/proof.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 
 const HEAP_MB = 128;
@@ -130,15 +130,16 @@ function seeded(title: string, run: (random: Prng, client: EtcdClient) => Promis
   });
 }
 
-seeded('a transaction at one limit gets its answer or a refusal', async (random, client) => {
-  for (const [name, ops, outcome] of partsOf(random)) {
-    const isApplied = outcome === ANSWERED || outcome === APPLIED_TOO_LARGE;
-    const found = await writeWith(client, ops);
-    expect(found, name).toMatch(isApplied ? either(outcome, LATE) : outcome);
-    onQuietMachine(() => expect(found, name).toMatch(outcome));
-    await expectAllServe();
-  }
-});
+if (IS_PROOF)
+  seeded('a transaction at one limit gets its answer or a refusal', async (random, client) => {
+    for (const [name, ops, outcome] of partsOf(random)) {
+      const isApplied = outcome === ANSWERED || outcome === APPLIED_TOO_LARGE;
+      const found = await writeWith(client, ops);
+      expect(found, name).toMatch(isApplied ? either(outcome, LATE) : outcome);
+      onQuietMachine(() => expect(found, name).toMatch(outcome));
+      await expectAllServe();
+    }
+  });
 
 seeded('concurrent transactions at several limits stop no member', async (random, client) => {
   const parts = partsOf(random);
@@ -203,10 +204,15 @@ async function createWatches(count: number, keyBytes: number): Promise<void> {
   session.destroy();
 }
 
-test.each([
-  ['more watches than fit into the heap', 400_000, 8],
-  ['watches whose keys do not fit into the heap', 400, MIB],
-])('a loop that creates %s stops no member', { timeout: 240_000 }, (_, count, keyBytes) =>
+test.each(
+  sampledInCi(
+    [
+      ['more watches than fit into the heap', 400_000, 8],
+      ['watches whose keys do not fit into the heap', 400, MIB],
+    ],
+    (_, i) => i === 0,
+  ),
+)('a loop that creates %s stops no member', { timeout: 240_000 }, (_, count, keyBytes) =>
   cluster.explain(async () => {
     await createWatches(count, keyBytes);
     await until(

@@ -7,6 +7,7 @@ import { runHere } from '../../cli/program.ts';
 import { ask, b64, type Door, must } from '../../support/json-calls.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 import { addStrayKey } from '../../support/stray-key.ts';
 
 const ALARM = 'from that of most members';
@@ -45,27 +46,28 @@ test('an outvoted member stays quarantined after a restart, and --auto-repair re
   });
 }, 300_000);
 
-test('a recovery warns of outvoted data, which serves once the loss is accepted', async () => {
-  await using cluster = await ProcessCluster.start();
-  const odd = cluster.member(0);
-  const door = (number: number): Door => ({ way: 'gRPC', endpoint: cluster.endpoints[number]! });
-  const recover = async (number: number, ...flags: string[]) =>
-    (await runHere(['recover', `--data-dir=${cluster.member(number).dataDir}`, ...flags])).stdout;
-  await cluster.explain(async () => {
-    await odd.terminate();
-    await addStrayKey(odd.dataDir);
-    await until('a write succeeds', () => must(door(1), 'kv/put', { key: b64('right') }));
-    odd.spawn();
-    for (const number of [0, 1]) await cluster.member(number).waitForOutput(ALARM, WAIT_MS);
-    for (const number of [0, 1, 2]) await cluster.member(number).terminate();
+if (IS_PROOF)
+  test('a recovery warns of outvoted data, which serves once the loss is accepted', async () => {
+    await using cluster = await ProcessCluster.start();
+    const odd = cluster.member(0);
+    const door = (number: number): Door => ({ way: 'gRPC', endpoint: cluster.endpoints[number]! });
+    const recover = async (number: number, ...flags: string[]) =>
+      (await runHere(['recover', `--data-dir=${cluster.member(number).dataDir}`, ...flags])).stdout;
+    await cluster.explain(async () => {
+      await odd.terminate();
+      await addStrayKey(odd.dataDir);
+      await until('a write succeeds', () => must(door(1), 'kv/put', { key: b64('right') }));
+      odd.spawn();
+      for (const number of [0, 1]) await cluster.member(number).waitForOutput(ALARM, WAIT_MS);
+      for (const number of [0, 1, 2]) await cluster.member(number).terminate();
 
-    expect(await recover(1)).toMatch(/^The last entry/);
-    expect(await recover(0, '--accept-data-loss')).toMatch(/^A majority has outvoted/);
-    odd.spawn();
-    await until(
-      'no alarm is left',
-      async () => !(await must(door(0), 'maintenance/alarm')).alarms,
-      WAIT_MS,
-    );
-  });
-}, 300_000);
+      expect(await recover(1)).toMatch(/^The last entry/);
+      expect(await recover(0, '--accept-data-loss')).toMatch(/^A majority has outvoted/);
+      odd.spawn();
+      await until(
+        'no alarm is left',
+        async () => !(await must(door(0), 'maintenance/alarm')).alarms,
+        WAIT_MS,
+      );
+    });
+  }, 300_000);

@@ -13,6 +13,7 @@ import { endWithThisProcess } from '../../support/process-children.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 import { ETCD } from './servers.ts';
 
 const README = 'packages/client/README.md';
@@ -121,21 +122,22 @@ describe.skipIf(ETCD === null || !hasOpenssl())('kontiki-client', { timeout: 120
     );
   });
 
-  test('a service for etcd3 runs on the adapter beside one on etcd3, with one holder of their lock at a time', async () => {
-    await using client = new EtcdClient({ endpoints: server.endpoints });
-    copyFileSync('test/etcd/client/till.cjs', join(cwd, 'till.cjs'));
-    const libraries = [resolve('node_modules/etcd3'), 'kontiki-client/etcd3'];
-    const tills = libraries.map((library, i) =>
-      sh(`node till.cjs "${library}" ${server.endpoints} ${i}`),
-    );
-    await until(
-      'both tills are ready',
-      async () => (await client.getAll('service/tills/')).length === 2,
-      60_000,
-    );
-    await Promise.all([client.put('service/door', 'open'), ...tills]);
-    expect(await client.getJson('service/total')).toBe(30);
-  });
+  if (IS_PROOF)
+    test('a service for etcd3 runs on the adapter beside one on etcd3, with one holder of their lock at a time', async () => {
+      await using client = new EtcdClient({ endpoints: server.endpoints });
+      copyFileSync('test/etcd/client/till.cjs', join(cwd, 'till.cjs'));
+      const libraries = [resolve('node_modules/etcd3'), 'kontiki-client/etcd3'];
+      const tills = libraries.map((library, i) =>
+        sh(`node till.cjs "${library}" ${server.endpoints} ${i}`),
+      );
+      await until(
+        'both tills are ready',
+        async () => (await client.getAll('service/tills/')).length === 2,
+        60_000,
+      );
+      await Promise.all([client.put('service/door', 'open'), ...tills]);
+      expect(await client.getJson('service/total')).toBe(30);
+    });
 
   // The last of these pages switches authentication on.
   test.each(['packages/client/from-etcd3.md', 'docs/guide/client.md'])(

@@ -10,6 +10,7 @@ import { ask, b64, must } from '../../support/json-calls.ts';
 import { removeDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 
 const LIMIT = { timeout: 120_000 };
 const key = b64('owner');
@@ -73,27 +74,32 @@ test(
   },
 );
 
-test('a server contests the record of a copy, and restarts', LIMIT, async () => {
-  await using server = await single();
-  const { dataDir } = server.member;
-  await server.start();
-  await server.putAndBackUp('original');
-  // Both have one address, so the copy runs first, and its files arrive later.
-  const later = `${server.dir}.later`;
-  cpSync(server.dir, later, { recursive: true });
-  renameSync(dataDir, `${dataDir}.old`);
-  await server.start(`--backup-dir=${later}`);
-  await until('the record', () => readdirSync(later).some(name => name.endsWith('.json')), 30_000);
-  await server.member.terminate();
-  removeDirectory(dataDir);
-  renameSync(`${dataDir}.old`, dataDir);
-  await server.start();
-  await server.owner();
-  cpSync(later, server.dir, { recursive: true, force: false });
-  await server.logged(/a copy of this cluster.*--backup-ignore-clusters/);
-  await server.start();
-  expect(await server.owner()).toBe('original');
-});
+if (IS_PROOF)
+  test('a server contests the record of a copy, and restarts', LIMIT, async () => {
+    await using server = await single();
+    const { dataDir } = server.member;
+    await server.start();
+    await server.putAndBackUp('original');
+    // Both have one address, so the copy runs first, and its files arrive later.
+    const later = `${server.dir}.later`;
+    cpSync(server.dir, later, { recursive: true });
+    renameSync(dataDir, `${dataDir}.old`);
+    await server.start(`--backup-dir=${later}`);
+    await until(
+      'the record',
+      () => readdirSync(later).some(name => name.endsWith('.json')),
+      30_000,
+    );
+    await server.member.terminate();
+    removeDirectory(dataDir);
+    renameSync(`${dataDir}.old`, dataDir);
+    await server.start();
+    await server.owner();
+    cpSync(later, server.dir, { recursive: true, force: false });
+    await server.logged(/a copy of this cluster.*--backup-ignore-clusters/);
+    await server.start();
+    expect(await server.owner()).toBe('original');
+  });
 
 test(
   'in a shared directory each cluster restores its own backup, or the one that the operator names',
@@ -159,38 +165,39 @@ test(
   },
 );
 
-test(
-  'a member that has its id from a lost cluster is named, and its restart ends the wait',
-  LIMIT,
-  async () => {
-    await using cluster = await ProcessCluster.start();
-    const a = cluster.member(0);
-    const b = cluster.member(1);
-    const added = cluster.member(2);
-    const door = { way: 'gRPC', endpoint: a.endpoint } as const;
-    const ID = String((await cluster.status(2)).header!.memberId);
-    await until('it is removed', () => must(door, 'cluster/member/remove', { ID }));
-    await added.kill();
-    await until('it is added', () =>
-      must(door, 'cluster/member/add', { peerURLs: [added.peerUrl] }),
-    );
-    await b.kill();
-    removeDirectory(added.dataDir);
-    added.spawn(EXISTING);
-    await added.waitForOutput('is expected by its cluster', 60_000);
+if (IS_PROOF)
+  test(
+    'a member that has its id from a lost cluster is named, and its restart ends the wait',
+    LIMIT,
+    async () => {
+      await using cluster = await ProcessCluster.start();
+      const a = cluster.member(0);
+      const b = cluster.member(1);
+      const added = cluster.member(2);
+      const door = { way: 'gRPC', endpoint: a.endpoint } as const;
+      const ID = String((await cluster.status(2)).header!.memberId);
+      await until('it is removed', () => must(door, 'cluster/member/remove', { ID }));
+      await added.kill();
+      await until('it is added', () =>
+        must(door, 'cluster/member/add', { peerURLs: [added.peerUrl] }),
+      );
+      await b.kill();
+      removeDirectory(added.dataDir);
+      added.spawn(EXISTING);
+      await added.waitForOutput('is expected by its cluster', 60_000);
 
-    await a.kill();
-    for (const member of [a, b]) removeDirectory(member.dataDir);
-    for (const member of [a, b]) member.spawn();
-    await a.waitForOutput('restart it, without --initial-cluster-state existing', 60_000);
-    await added.terminate();
-    added.spawn(EXISTING);
-    await added.waitForOutput('there is no cluster yet that this node could join', 60_000);
-    await added.terminate();
-    added.spawn();
-    await cluster.ready();
-  },
-);
+      await a.kill();
+      for (const member of [a, b]) removeDirectory(member.dataDir);
+      for (const member of [a, b]) member.spawn();
+      await a.waitForOutput('restart it, without --initial-cluster-state existing', 60_000);
+      await added.terminate();
+      added.spawn(EXISTING);
+      await added.waitForOutput('there is no cluster yet that this node could join', 60_000);
+      await added.terminate();
+      added.spawn();
+      await cluster.ready();
+    },
+  );
 
 test("a copy of the volume removes none of the original's backups", LIMIT, async () => {
   await using original = await single();

@@ -9,6 +9,7 @@ import { Authority, hasOpenssl } from '../../support/certificates.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
+import { IS_PROOF, sampledInCi } from '../../support/proof.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -63,25 +64,26 @@ test('with --peer-auto-tls a member keeps its key, and a new key gets in only by
   });
 });
 
-test('with --peer-auto-tls a member that is expected after a recovery says that its key is new', async () => {
-  await using cluster = await ProcessCluster.start({
-    size: 2,
-    peerScheme: 'https',
-    flags: ['--peer-auto-tls'],
+if (IS_PROOF)
+  test('with --peer-auto-tls a member that is expected after a recovery says that its key is new', async () => {
+    await using cluster = await ProcessCluster.start({
+      size: 2,
+      peerScheme: 'https',
+      flags: ['--peer-auto-tls'],
+    });
+    const first = cluster.member(0);
+    const lost = cluster.member(1);
+    await lost.waitForOutput('ready to serve');
+    await cluster.killAll();
+    await succeeds(
+      runHere(['recover', '--data-dir', first.dataDir, '--peer-auto-tls', '--accept-data-loss']),
+    );
+    rmSync(lost.dataDir, { recursive: true });
+    await cluster.restart(0);
+    lost.spawn();
+    await lost.waitForOutput('is expected by its cluster', 30_000);
+    await lost.waitForOutput('If it was a member before, its key');
   });
-  const first = cluster.member(0);
-  const lost = cluster.member(1);
-  await lost.waitForOutput('ready to serve');
-  await cluster.killAll();
-  await succeeds(
-    runHere(['recover', '--data-dir', first.dataDir, '--peer-auto-tls', '--accept-data-loss']),
-  );
-  rmSync(lost.dataDir, { recursive: true });
-  await cluster.restart(0);
-  lost.spawn();
-  await lost.waitForOutput('is expected by its cluster', 30_000);
-  await lost.waitForOutput('If it was a member before, its key');
-});
 
 test('a first contact is remembered across a restart, and a damaged list stops the start', async () => {
   await using cluster = await ProcessCluster.create({
@@ -103,10 +105,15 @@ test('a first contact is remembered across a restart, and a damaged list stops t
   await first.waitForOutput('line 1 is damaged');
 });
 
-test.runIf(hasOpenssl()).each([
-  ['member by member', [[0], [1], [2]]],
-  ['at once', [[0, 1, 2]]],
-])('certificates and URLs change from addresses to names, %s', async (_, rounds) => {
+test.runIf(hasOpenssl()).each(
+  sampledInCi(
+    [
+      ['member by member', [[0], [1], [2]]],
+      ['at once', [[0, 1, 2]]],
+    ],
+    (_, i) => i === 0,
+  ),
+)('certificates and URLs change from addresses to names, %s', async (_, rounds) => {
   await using cluster = await ProcessCluster.create({ peerScheme: 'https' });
   await using client = clientOf(cluster.endpoints);
   const authority = new Authority(cluster.directory);

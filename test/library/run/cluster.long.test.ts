@@ -9,6 +9,7 @@ import { describe, expect, test } from 'vitest';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { Authority, hasOpenssl } from '../../support/certificates.ts';
 import { testDirectory } from '../../support/directories.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 import { kontiki, Launchers, type Member, type Start, until } from './launchers.ts';
 
 const release = (name: string, env: Start['env'] = {}): Start => ({
@@ -188,86 +189,87 @@ describe('three launchers', { timeout: 180_000 }, () => {
     expect(await standby.call('get', 'a')).toBeOneOf([5, 6]);
   });
 
-  test('a file is seeded, replaced and exported, and empty nodes restore the last write or a time', async () => {
-    await using cluster = await Launchers.create(3, ({ folder }) => ({
-      env: { KONTIKI_BACKUP: join(folder, '../backups') },
-    }));
-    const [backups, exported, other] = ['backups', 'exported.db', 'other.db'].map(name =>
-      join(cluster.folder, name),
-    ) as [string, string, string];
-    const [one, two, three] = cluster.members as [Member, Member, Member];
-    fs.mkdirSync(backups);
-    makeFile(three.file, 40);
-    await cluster.startAll();
-    expect(await one.call('add', 'a')).toBe(41);
-    await until(
-      async () => (await one.report())?.lastBackupAt,
-      () => cluster.logs,
-    );
-    await pause(1000);
-    const before = new Date().toISOString();
-    await pause(1000);
+  if (IS_PROOF)
+    test('a file is seeded, replaced and exported, and empty nodes restore the last write or a time', async () => {
+      await using cluster = await Launchers.create(3, ({ folder }) => ({
+        env: { KONTIKI_BACKUP: join(folder, '../backups') },
+      }));
+      const [backups, exported, other] = ['backups', 'exported.db', 'other.db'].map(name =>
+        join(cluster.folder, name),
+      ) as [string, string, string];
+      const [one, two, three] = cluster.members as [Member, Member, Member];
+      fs.mkdirSync(backups);
+      makeFile(three.file, 40);
+      await cluster.startAll();
+      expect(await one.call('add', 'a')).toBe(41);
+      await until(
+        async () => (await one.report())?.lastBackupAt,
+        () => cluster.logs,
+      );
+      await pause(1000);
+      const before = new Date().toISOString();
+      await pause(1000);
 
-    withFile(other, db =>
-      db.exec(
-        "CREATE TABLE counters (name TEXT PRIMARY KEY, value INTEGER); INSERT INTO counters VALUES ('a', 70)",
-      ),
-    );
-    const active = await cluster.active();
-    expect(await active.admin(['replace', active.file])).toMatchObject({
-      out: expect.stringContaining('own file'),
-    });
-    expect((await two.admin(['replace', other], { KONTIKI_SQL_TOKEN: '' })).out).toContain(
-      'KONTIKI_SQL_TOKEN',
-    );
-    const pid = await one.call('pid');
-    fs.renameSync(backups, `${backups}.away`);
-    fs.writeFileSync(backups, '');
-    const refused = await two.admin(['replace', other]);
-    fs.rmSync(backups);
-    fs.renameSync(`${backups}.away`, backups);
-    expect([refused.out, await one.call('pid')]).toEqual([
-      expect.stringContaining('the backup before the replacement has failed'),
-      pid,
-    ]);
-    const countBackups = () =>
-      fs.readdirSync(backups).filter(name => name.endsWith('.kbackup')).length;
-    const count = countBackups();
-    const { previous } = JSON.parse((await two.admin(['replace', other, '-o', 'json'])).out);
-    expect(counterIn(previous)).toEqual({ value: 41, integrity_check: 'ok' });
-    expect(countBackups()).toBeGreaterThan(count);
-    const undone = JSON.parse((await two.admin(['replace', previous, '-o', 'json'])).out);
-    expect(await one.call('get', 'a')).toBe(41);
-    await two.admin(['replace', undone.previous]);
-    expect(await one.call('add', 'a')).toBe(71);
-    await cluster.stopAll();
-    expect(one.log).toContain('the data is in the cluster');
-
-    expect(await kontiki(['backup', 'export', backups, before, exported])).toMatchObject({
-      code: 0,
-    });
-    expect(counterIn(exported)).toEqual({ value: 41, integrity_check: 'ok' });
-    const { ranges } = JSON.parse((await kontiki(['backup', 'log', backups, '-o', 'json'])).out);
-
-    const restore = async (env: Record<string, string>) => {
-      for (const { folder } of cluster.members)
-        for (const name of fs.readdirSync(folder))
-          fs.rmSync(join(folder, name), { recursive: true });
-      // A backup comes before a file.
-      makeFile(one.file, 0);
-      await cluster.startAll({ env });
-      const value = await one.call('get', 'a');
+      withFile(other, db =>
+        db.exec(
+          "CREATE TABLE counters (name TEXT PRIMARY KEY, value INTEGER); INSERT INTO counters VALUES ('a', 70)",
+        ),
+      );
+      const active = await cluster.active();
+      expect(await active.admin(['replace', active.file])).toMatchObject({
+        out: expect.stringContaining('own file'),
+      });
+      expect((await two.admin(['replace', other], { KONTIKI_SQL_TOKEN: '' })).out).toContain(
+        'KONTIKI_SQL_TOKEN',
+      );
+      const pid = await one.call('pid');
+      fs.renameSync(backups, `${backups}.away`);
+      fs.writeFileSync(backups, '');
+      const refused = await two.admin(['replace', other]);
+      fs.rmSync(backups);
+      fs.renameSync(`${backups}.away`, backups);
+      expect([refused.out, await one.call('pid')]).toEqual([
+        expect.stringContaining('the backup before the replacement has failed'),
+        pid,
+      ]);
+      const countBackups = () =>
+        fs.readdirSync(backups).filter(name => name.endsWith('.kbackup')).length;
+      const count = countBackups();
+      const { previous } = JSON.parse((await two.admin(['replace', other, '-o', 'json'])).out);
+      expect(counterIn(previous)).toEqual({ value: 41, integrity_check: 'ok' });
+      expect(countBackups()).toBeGreaterThan(count);
+      const undone = JSON.parse((await two.admin(['replace', previous, '-o', 'json'])).out);
+      expect(await one.call('get', 'a')).toBe(41);
+      await two.admin(['replace', undone.previous]);
+      expect(await one.call('add', 'a')).toBe(71);
       await cluster.stopAll();
-      return value;
-    };
-    expect((await kontiki(['backup', 'log', backups, '--find', 'counters'])).out).toContain(
-      "have pages, not the application's statements",
-    );
-    expect(await restore({})).toBe(71);
-    // The location now has two clusters, and the first one ran at that time.
-    expect((await kontiki(['backup', 'export', backups, before, `${exported}.2`])).out).toContain(
-      `as in ${ranges[0].cluster}@${before}`,
-    );
-    expect(await restore({ KONTIKI_RESTORE_FROM: `${ranges[0].cluster}@${before}` })).toBe(41);
-  });
+      expect(one.log).toContain('the data is in the cluster');
+
+      expect(await kontiki(['backup', 'export', backups, before, exported])).toMatchObject({
+        code: 0,
+      });
+      expect(counterIn(exported)).toEqual({ value: 41, integrity_check: 'ok' });
+      const { ranges } = JSON.parse((await kontiki(['backup', 'log', backups, '-o', 'json'])).out);
+
+      const restore = async (env: Record<string, string>) => {
+        for (const { folder } of cluster.members)
+          for (const name of fs.readdirSync(folder))
+            fs.rmSync(join(folder, name), { recursive: true });
+        // A backup comes before a file.
+        makeFile(one.file, 0);
+        await cluster.startAll({ env });
+        const value = await one.call('get', 'a');
+        await cluster.stopAll();
+        return value;
+      };
+      expect((await kontiki(['backup', 'log', backups, '--find', 'counters'])).out).toContain(
+        "have pages, not the application's statements",
+      );
+      expect(await restore({})).toBe(71);
+      // The location now has two clusters, and the first one ran at that time.
+      expect((await kontiki(['backup', 'export', backups, before, `${exported}.2`])).out).toContain(
+        `as in ${ranges[0].cluster}@${before}`,
+      );
+      expect(await restore({ KONTIKI_RESTORE_FROM: `${ranges[0].cluster}@${before}` })).toBe(41);
+    });
 });

@@ -13,6 +13,7 @@ import { Sandbox } from '../../compat/programs/sandbox.ts';
 import { testDirectory } from '../../support/directories.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 
 const FILE = join(import.meta.dirname, '../../../examples/seats/server.mjs');
 
@@ -81,73 +82,74 @@ test('the seats example books once', { timeout: 120_000 }, async () => {
   expect(await stopped).toEqual([null, 'SIGTERM']);
 });
 
-test('one command runs three nodes, with a script, an operator, a job, backups and a kill', {
-  timeout: 120_000,
-}, async () => {
-  const ports = (await freePorts(9)).map(String);
-  const peers = ports.slice(6).map(port => `127.0.0.1:${port}`);
-  const sandbox = new Sandbox();
-  onTestFinished(() => sandbox[Symbol.asyncDispose]());
-  const root = join(sandbox.folder, 'seats-data');
-  cpSync(join(FILE, '..'), sandbox.folder, { recursive: true });
-  const launcher = readFileSync(join(FILE, '../start-three.mjs'), 'utf8')
-    .replace(/([837])00([123])/g, (_, kind, n) => ports[3 * '837'.indexOf(kind) + (n - 1)]!)
-    .replace('RESTART_MS = 5000', 'RESTART_MS = 100');
-  sandbox.write('start-three.mjs', launcher);
-  const token = { KONTIKI_SQL_TOKEN: 'a-token-for-this-test' };
-  const envOf = (i: number) => ({
-    ...process.env,
-    ...token,
-    PORT: ports[i],
-    ADMIN_PORT: ports[3 + i],
-    DATA_DIR: join(root, `${i + 1}`),
-    KONTIKI_PEERS: peers.join(),
-    KONTIKI_ADDRESS: peers[i],
-  });
-  const three = sandbox.start('start-three.mjs', [], { ...token, CRON: '* * * * * *' });
-  onTestFinished(() => three.kill('SIGINT'));
-  const seatsOn = (i: number) =>
-    until(
-      'the node serves',
-      () =>
-        fetch(`http://127.0.0.1:${ports[i]}/seats`).then(
-          one => one.ok && one.json(),
-          () => false,
-        ),
-      60_000,
-    );
-  await Promise.all([0, 1, 2].map(seatsOn));
-  const run = promisify(execFile);
-  await run(process.execPath, [join(FILE, '../seed.mjs')], { env: envOf(0) });
-  const fix = [
-    'sql',
-    "UPDATE seats SET owner = 'Ada' WHERE id = '1B'",
-    '--url',
-    `http://127.0.0.1:${ports[4]}`,
-  ];
-  expect((await runHere(fix, { env: token })).stderr).toContain('--write');
-  expect((await runHere([...fix, '--write'])).stderr).toContain('KONTIKI_SQL_TOKEN');
-  expect((await runHere([...fix, '--write'], { env: token })).stdout).toBe('Rows changed: 1\n');
-  const two = await runHere(['sql', 'SELECT 1; SELECT 2', ...fix.slice(2), '--write'], {
-    env: token,
-  });
-  expect(two.stderr).toContain('one statement at a time');
-  expect(await seatsOn(2)).toMatchObject([{ owner: 'crew' }, { owner: 'Ada' }]);
-  await until('the write is logged', () => three.log.includes('sql --write "`UPDATE seats'));
-  expect(three.log).not.toContain("'Ada'");
-  for (const KONTIKI_ROLE of ['member', 'client'])
-    await expect(
-      run(process.execPath, [FILE], { env: { ...envOf(0), KONTIKI_ROLE } }),
-    ).rejects.toThrow('A script must not start a node');
+if (IS_PROOF)
+  test('one command runs three nodes, with a script, an operator, a job, backups and a kill', {
+    timeout: 120_000,
+  }, async () => {
+    const ports = (await freePorts(9)).map(String);
+    const peers = ports.slice(6).map(port => `127.0.0.1:${port}`);
+    const sandbox = new Sandbox();
+    onTestFinished(() => sandbox[Symbol.asyncDispose]());
+    const root = join(sandbox.folder, 'seats-data');
+    cpSync(join(FILE, '..'), sandbox.folder, { recursive: true });
+    const launcher = readFileSync(join(FILE, '../start-three.mjs'), 'utf8')
+      .replace(/([837])00([123])/g, (_, kind, n) => ports[3 * '837'.indexOf(kind) + (n - 1)]!)
+      .replace('RESTART_MS = 5000', 'RESTART_MS = 100');
+    sandbox.write('start-three.mjs', launcher);
+    const token = { KONTIKI_SQL_TOKEN: 'a-token-for-this-test' };
+    const envOf = (i: number) => ({
+      ...process.env,
+      ...token,
+      PORT: ports[i],
+      ADMIN_PORT: ports[3 + i],
+      DATA_DIR: join(root, `${i + 1}`),
+      KONTIKI_PEERS: peers.join(),
+      KONTIKI_ADDRESS: peers[i],
+    });
+    const three = sandbox.start('start-three.mjs', [], { ...token, CRON: '* * * * * *' });
+    onTestFinished(() => three.kill('SIGINT'));
+    const seatsOn = (i: number) =>
+      until(
+        'the node serves',
+        () =>
+          fetch(`http://127.0.0.1:${ports[i]}/seats`).then(
+            one => one.ok && one.json(),
+            () => false,
+          ),
+        60_000,
+      );
+    await Promise.all([0, 1, 2].map(seatsOn));
+    const run = promisify(execFile);
+    await run(process.execPath, [join(FILE, '../seed.mjs')], { env: envOf(0) });
+    const fix = [
+      'sql',
+      "UPDATE seats SET owner = 'Ada' WHERE id = '1B'",
+      '--url',
+      `http://127.0.0.1:${ports[4]}`,
+    ];
+    expect((await runHere(fix, { env: token })).stderr).toContain('--write');
+    expect((await runHere([...fix, '--write'])).stderr).toContain('KONTIKI_SQL_TOKEN');
+    expect((await runHere([...fix, '--write'], { env: token })).stdout).toBe('Rows changed: 1\n');
+    const two = await runHere(['sql', 'SELECT 1; SELECT 2', ...fix.slice(2), '--write'], {
+      env: token,
+    });
+    expect(two.stderr).toContain('one statement at a time');
+    expect(await seatsOn(2)).toMatchObject([{ owner: 'crew' }, { owner: 'Ada' }]);
+    await until('the write is logged', () => three.log.includes('sql --write "`UPDATE seats'));
+    expect(three.log).not.toContain("'Ada'");
+    for (const KONTIKI_ROLE of ['member', 'client'])
+      await expect(
+        run(process.execPath, [FILE], { env: { ...envOf(0), KONTIKI_ROLE } }),
+      ).rejects.toThrow('A script must not start a node');
 
-  process.kill(Number(/process (\d+)/.exec(three.output)![1]), 'SIGKILL');
-  await three.says(/has ended.*serves/s);
-  for (const i of [0, 1, 2]) expect(await seatsOn(i)).toHaveLength(2);
-  await until('the job has counted the seats', async () =>
-    (await (await fetch(`http://127.0.0.1:${ports[0]}/occupancy`)).text()).includes('"seats":2'),
-  );
-  await three.kill('SIGINT');
-  await three.ended();
-  const found = await runHere(['backup', 'log', join(root, 'backups'), '--find', 'update seats']);
-  expect(found.stdout).toContain('UPDATE seats');
-});
+    process.kill(Number(/process (\d+)/.exec(three.output)![1]), 'SIGKILL');
+    await three.says(/has ended.*serves/s);
+    for (const i of [0, 1, 2]) expect(await seatsOn(i)).toHaveLength(2);
+    await until('the job has counted the seats', async () =>
+      (await (await fetch(`http://127.0.0.1:${ports[0]}/occupancy`)).text()).includes('"seats":2'),
+    );
+    await three.kill('SIGINT');
+    await three.ended();
+    const found = await runHere(['backup', 'log', join(root, 'backups'), '--find', 'update seats']);
+    expect(found.stdout).toContain('UPDATE seats');
+  });

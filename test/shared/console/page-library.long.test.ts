@@ -7,6 +7,7 @@ import type { ScheduledRun } from '../../../src/library/entry/index.ts';
 import { HUNG_MS_MIN } from '../../../src/shared/coordination/schedules/hung-run.ts';
 import { JobProblems } from '../../../src/shared/coordination/schedules/job-problems.ts';
 import { until } from '../../support/process-wait.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 import {
   allShow,
   delayFrames,
@@ -116,43 +117,51 @@ test.runIf(hasBrowser)(
   300_000,
 );
 
-test.runIf(hasBrowser)(
-  'instances name a cut link, a killed member and a lost quorum',
-  async () => {
-    await using service = await Service.start(['a', 'b', 'c'], { authorize: () => true });
-    const [a, b, c] = service.pods as [Service['pods'][0], Service['pods'][0], Service['pods'][0]];
-    a.node.schedule('report', { cron: YEARLY }, () => {});
-    const pages = await Promise.all([a, b, c].map(({ url }) => open(`${url}#tab=cluster`)));
-    await Promise.all(pages.map(page => shows(page, 'h1', 'Healthy: 3 of 3')));
+if (IS_PROOF)
+  test.runIf(hasBrowser)(
+    'instances name a cut link, a killed member and a lost quorum',
+    async () => {
+      await using service = await Service.start(['a', 'b', 'c'], { authorize: () => true });
+      const [a, b, c] = service.pods as [
+        Service['pods'][0],
+        Service['pods'][0],
+        Service['pods'][0],
+      ];
+      a.node.schedule('report', { cron: YEARLY }, () => {});
+      const pages = await Promise.all([a, b, c].map(({ url }) => open(`${url}#tab=cluster`)));
+      await Promise.all(pages.map(page => shows(page, 'h1', 'Healthy: 3 of 3')));
 
-    c.name.close();
-    await allShow(
-      'a link cut in one direction',
-      pages,
-      ['LINK_ONE_WAY a → c', 'LINK_ONE_WAY b → c', '/dev/tcp/'],
-      6000,
-    );
+      c.name.close();
+      await allShow(
+        'a link cut in one direction',
+        pages,
+        ['LINK_ONE_WAY a → c', 'LINK_ONE_WAY b → c', '/dev/tcp/'],
+        6000,
+      );
 
-    await service.kill(c);
-    await allShow('a killed instance', pages.slice(0, 2), [
-      'Degraded, and cannot lose another member',
-      'MEMBER_UNREACHABLE c',
-      'start the node',
-    ]);
-    await shows(pages[2]!, 'main', 'This member does not answer', 'Shown is the state of');
+      await service.kill(c);
+      await allShow('a killed instance', pages.slice(0, 2), [
+        'Degraded, and cannot lose another member',
+        'MEMBER_UNREACHABLE c',
+        'start the node',
+      ]);
+      await shows(pages[2]!, 'main', 'This member does not answer', 'Shown is the state of');
 
-    await service.kill(b);
-    await allShow('a lost quorum', pages.slice(0, 1), ['Unavailable: a reaches 1 of', 'NO_QUORUM']);
-    const phone = await open(`${a.url}?lang=zh`, { ...PHONE, colorScheme: 'dark' });
-    await shows(phone, 'body', '不可用', '只读', 'report', '未经多数派确认');
-    expect(await phone.locator('.job-actions').count()).toBe(0);
-    await expectAccessible(phone);
-    await follow(phone, '集群');
-    await shows(phone, '.problem', '无法连通多数投票成员');
-    await expectAccessible(phone);
-  },
-  300_000,
-);
+      await service.kill(b);
+      await allShow('a lost quorum', pages.slice(0, 1), [
+        'Unavailable: a reaches 1 of',
+        'NO_QUORUM',
+      ]);
+      const phone = await open(`${a.url}?lang=zh`, { ...PHONE, colorScheme: 'dark' });
+      await shows(phone, 'body', '不可用', '只读', 'report', '未经多数派确认');
+      expect(await phone.locator('.job-actions').count()).toBe(0);
+      await expectAccessible(phone);
+      await follow(phone, '集群');
+      await shows(phone, '.problem', '无法连通多数投票成员');
+      await expectAccessible(phone);
+    },
+    300_000,
+  );
 
 test.runIf(hasBrowser)(
   'a page of another origin can neither act nor frame the console',

@@ -6,6 +6,7 @@ import { en } from '../../../ui/console/words/en.ts';
 import { zh } from '../../../ui/console/words/zh.ts';
 import { addUser, type Door, must } from '../../support/json-calls.ts';
 import { ProcessCluster } from '../../support/processes.ts';
+import { sampledInCi } from '../../support/proof.ts';
 import {
   allShow,
   expectAccessible,
@@ -71,10 +72,15 @@ test.runIf(hasBrowser)(
   300_000,
 );
 
-test.runIf(hasBrowser).each([
-  { w: en, options: { locale: 'en-US' } },
-  { w: zh, options: { locale: 'zh-CN', ...PHONE } },
-])(
+test.runIf(hasBrowser).each(
+  sampledInCi(
+    [
+      { w: en, options: { locale: 'en-US' } },
+      { w: zh, options: { locale: 'zh-CN', ...PHONE } },
+    ],
+    ({ w }) => w === zh,
+  ),
+)(
   'a key that exists or was deleted is named, and an unsaved edit is dropped only on request: $options.locale',
   async ({ w, options }) => {
     await using cluster = await ProcessCluster.start({ size: 1, flags: ['--ui-actions'] });

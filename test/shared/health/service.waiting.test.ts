@@ -25,6 +25,7 @@ import { connectionClient } from '../../library/sqlite/connection-client.ts';
 import { Ledger, OtherAnswer } from '../../support/ledgers.ts';
 import { MemoryBackups } from '../../support/memory-backups.ts';
 import { type Counter, NodeCluster, type Start } from '../../support/node-cluster.ts';
+import { IS_PROOF } from '../../support/proof.ts';
 import type { VirtualClock } from '../../support/virtual-clock.ts';
 import { listen } from '../console/service.ts';
 import {
@@ -466,23 +467,26 @@ test('jobs that fail, hang or have no function, seen from voters and learners', 
   expect(await observer.runs(learner, 'JOB_FAILING')).toMatch(/job 10.*exit 0/s);
 });
 
-test('in a large service every learner learns of a problem, with three small messages a round', async () => {
-  const { service, observer, nodes } = await instances(14);
-  await service.clock.advance(10_000);
-  const send = vi.spyOn(MemoryTransport.prototype, 'send');
-  await service.clock.advance(10_000);
-  const sent = send.mock.calls.flatMap(([messages]) => messages.filter(isStatusMessage));
-  send.mockRestore();
-  expect(sent).toHaveLength(2 * 3 * 13);
-  const sizes = sent.flatMap(one => (one.kind === 'forward' ? one.proposals[0]!.data.length : []));
-  expect(sizes.reduce((a, b) => a + b) / sent.length).toBeLessThan(500);
-  const [a, b] = nodes[0]!.instances.filter(({ id, votes }) => votes && id !== nodes[0]!.leader);
-  service.network.cut(a!.id, b!.id);
-  service.network.cut(b!.id, a!.id);
-  await observer.finds(nodes, 'degraded LINK_DOWN');
-  service.network.healAll();
-  await observer.finds(nodes, 'healthy');
-});
+if (IS_PROOF)
+  test('in a large service every learner learns of a problem, with three small messages a round', async () => {
+    const { service, observer, nodes } = await instances(14);
+    await service.clock.advance(10_000);
+    const send = vi.spyOn(MemoryTransport.prototype, 'send');
+    await service.clock.advance(10_000);
+    const sent = send.mock.calls.flatMap(([messages]) => messages.filter(isStatusMessage));
+    send.mockRestore();
+    expect(sent).toHaveLength(2 * 3 * 13);
+    const sizes = sent.flatMap(one =>
+      one.kind === 'forward' ? one.proposals[0]!.data.length : [],
+    );
+    expect(sizes.reduce((a, b) => a + b) / sent.length).toBeLessThan(500);
+    const [a, b] = nodes[0]!.instances.filter(({ id, votes }) => votes && id !== nodes[0]!.leader);
+    service.network.cut(a!.id, b!.id);
+    service.network.cut(b!.id, a!.id);
+    await observer.finds(nodes, 'degraded LINK_DOWN');
+    service.network.healAll();
+    await observer.finds(nodes, 'healthy');
+  });
 
 test('a client knows whether it reaches the cluster', async () => {
   const { service, observer } = await instances(3);

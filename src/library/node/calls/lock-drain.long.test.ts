@@ -78,7 +78,7 @@ async function service({ hasDatabase = false } = {}) {
   return { clock, node, sleep, locked, traffic, migrated, shutDown, [Symbol.asyncDispose]: close };
 }
 
-test.each(seedsIn(seedRange({ ci: '1-15', proof: '1-300' })))(
+test.each(seedsIn(seedRange({ ci: '1-4', proof: '1-300' })))(
   'young work, short rounds and migrations finish, and all else delays the close by less than 8 s: seed %d',
   async seed => {
     const migrator = MIGRATORS[seed % MIGRATORS.length];

@@ -285,9 +285,10 @@ describe.runIf(process.platform === 'linux')(
     });
 
     const others = [...Array(Math.ceil(seeds / 4)).keys()];
-    test.each(others)('are so on tmpfs, which shows no stores: seed %i', async seed => {
-      expect(await verdictOf({ seed: 200 + seed, parent: '/dev/shm' })).toBe('right');
-    });
+    if (IS_PROOF)
+      test.each(others)('are so on tmpfs, which shows no stores: seed %i', async seed => {
+        expect(await verdictOf({ seed: 200 + seed, parent: '/dev/shm' })).toBe('right');
+      });
 
     if (IS_PROOF)
       test.for(others)(

@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { CATALOGS } from '../../../../src/library/node/backups/catalog.ts';
 import { runHere } from '../../../cli/program.ts';
 import { until } from '../../../support/process-wait.ts';
+import { IS_PROOF } from '../../../support/proof.ts';
 import { BackedUpCluster } from './cluster.ts';
 
 const ROWS = 'SELECT n FROM t ORDER BY rowid';
@@ -92,35 +93,36 @@ describe('a backup location', { timeout: 120_000 }, () => {
     await until('the alarm ends', () => cluster.alarm === '', 60_000);
   });
 
-  test("keeps production's past if the backups after the present history's first are removed", async () => {
-    const { cluster, snapshot: clone } = await withSnapshot();
-    const [{ to }] = (await kontiki('log', cluster)).ranges;
-    await clone.startAll();
-    await clone.write(insert(9));
-    // The clone has written first, so production takes the new id, and its earlier backups have the id to ignore.
-    await cluster.withBackup(() => cluster.startAll());
-    const { own, ignoreClusters } = await cluster.fork();
-    expect(cluster.alarm).toContain('Keep the backups of the other histories');
-    await clone.store.save(await clone.node(1).backup());
-    await clone.stop();
-    await cluster.stop();
-    const flags = ['--quick', '--backup-ignore-clusters', ignoreClusters.join()];
-    const { backups, present } = (await kontiki('list', cluster, ...flags)).library;
-    const ids: string[] = backups.map((one: { history: string }) => one.history);
-    expect([present, ids[0]]).toEqual([own, String(ignoreClusters[0])]);
+  if (IS_PROOF)
+    test("keeps production's past if the backups after the present history's first are removed", async () => {
+      const { cluster, snapshot: clone } = await withSnapshot();
+      const [{ to }] = (await kontiki('log', cluster)).ranges;
+      await clone.startAll();
+      await clone.write(insert(9));
+      // The clone has written first, so production takes the new id, and its earlier backups have the id to ignore.
+      await cluster.withBackup(() => cluster.startAll());
+      const { own, ignoreClusters } = await cluster.fork();
+      expect(cluster.alarm).toContain('Keep the backups of the other histories');
+      await clone.store.save(await clone.node(1).backup());
+      await clone.stop();
+      await cluster.stop();
+      const flags = ['--quick', '--backup-ignore-clusters', ignoreClusters.join()];
+      const { backups, present } = (await kontiki('list', cluster, ...flags)).library;
+      const ids: string[] = backups.map((one: { history: string }) => one.history);
+      expect([present, ids[0]]).toEqual([own, String(ignoreClusters[0])]);
 
-    // The rule of docs/reference/backups.md.
-    const removed = backups.filter(
-      (_: unknown, i: number) => i > ids.indexOf(own) && ids[i] !== own,
-    );
-    expect(removed).not.toEqual([]);
-    for (const { file } of removed) rmSync(join(cluster.location, file));
-    cluster.settings = { everyMs: 1000, keep: 1, ignoreClusters };
-    await cluster.startAll();
-    await nextBackups(cluster, 2);
-    expect(cluster.alarm).toBe('');
-    expect(await cluster.exported(`${ids[0]}@${to.index}`, ROWS)).toEqual([1]);
-  });
+      // The rule of docs/reference/backups.md.
+      const removed = backups.filter(
+        (_: unknown, i: number) => i > ids.indexOf(own) && ids[i] !== own,
+      );
+      expect(removed).not.toEqual([]);
+      for (const { file } of removed) rmSync(join(cluster.location, file));
+      cluster.settings = { everyMs: 1000, keep: 1, ignoreClusters };
+      await cluster.startAll();
+      await nextBackups(cluster, 2);
+      expect(cluster.alarm).toBe('');
+      expect(await cluster.exported(`${ids[0]}@${to.index}`, ROWS)).toEqual([1]);
+    });
 
   test('shows an idle cluster that a clone continues its log, and restores the chosen history', async () => {
     const { cluster, snapshot: clone } = await withSnapshot();
@@ -171,22 +173,27 @@ describe('a backup location', { timeout: 120_000 }, () => {
     expect(await rowsOf(cluster)).toEqual([1, 3]);
   });
 
-  test('keeps the alarm and all files while the nodes ignore their own history', async () => {
-    const { cluster, snapshot } = await withSnapshot();
-    await cluster.startAll();
-    await cluster.write(insert(2));
-    await cluster.stop();
-    cluster.copyDisksOf(snapshot);
-    await cluster.withBackup(() => cluster.startAll());
-    const { own, ignoreClusters } = await cluster.fork();
-    await cluster.stop();
-    const files = cluster.files('.kbackup');
-    cluster.settings = { everyMs: 1000, keep: 1, ignoreClusters: [...ignoreClusters, Number(own)] };
-    await cluster.startAll();
-    await nextBackups(cluster, 3);
-    expect(cluster.files('.kbackup')).toEqual(expect.arrayContaining(files));
-    expect(cluster.alarm).toMatch(new RegExp(`history ${own} .*which its settings ignore`));
-  });
+  if (IS_PROOF)
+    test('keeps the alarm and all files while the nodes ignore their own history', async () => {
+      const { cluster, snapshot } = await withSnapshot();
+      await cluster.startAll();
+      await cluster.write(insert(2));
+      await cluster.stop();
+      cluster.copyDisksOf(snapshot);
+      await cluster.withBackup(() => cluster.startAll());
+      const { own, ignoreClusters } = await cluster.fork();
+      await cluster.stop();
+      const files = cluster.files('.kbackup');
+      cluster.settings = {
+        everyMs: 1000,
+        keep: 1,
+        ignoreClusters: [...ignoreClusters, Number(own)],
+      };
+      await cluster.startAll();
+      await nextBackups(cluster, 3);
+      expect(cluster.files('.kbackup')).toEqual(expect.arrayContaining(files));
+      expect(cluster.alarm).toMatch(new RegExp(`history ${own} .*which its settings ignore`));
+    });
 
   test.each([
     ['the backup', 'only', '.kbackup'],

@@ -10,7 +10,7 @@ import { COMPILE_CACHE } from '../../../support/compile-cache.ts';
 import { startMinio } from '../../../support/minio.ts';
 import { freePorts } from '../../../support/process-ports.ts';
 import { until } from '../../../support/process-wait.ts';
-import { onQuietMachine } from '../../../support/proof.ts';
+import { IS_PROOF, onQuietMachine } from '../../../support/proof.ts';
 import { hasProgram } from '../../../support/requirements.ts';
 import { RunningProgram } from '../../../support/running-program.ts';
 
@@ -148,40 +148,41 @@ test.skipIf(!hasProgram('minio'))(
   240_000,
 );
 
-test.skipIf(!hasProgram('minio'))(
-  "the guide's cluster.js imports a file, and restores it from the bucket of its environment",
-  async () => {
-    await using minio = await startMinio();
-    await using sandbox = new Sandbox();
-    const bucket = await minio.newBucket();
-    sandbox.write('backups.mjs', sharedFiles()['backups.mjs']!);
-    sandbox.write('cluster.js', filesOf('docs/guide/orms.md')['cluster.js']!);
-    sandbox.write(
-      'old.sql',
-      "BEGIN; CREATE TABLE seats (id); INSERT INTO seats VALUES ('7A'); COMMIT;",
-    );
-    sandbox.write(
-      'main.js',
-      `import { database } from 'kontiki/sqlite';
+if (IS_PROOF)
+  test.skipIf(!hasProgram('minio'))(
+    "the guide's cluster.js imports a file, and restores it from the bucket of its environment",
+    async () => {
+      await using minio = await startMinio();
+      await using sandbox = new Sandbox();
+      const bucket = await minio.newBucket();
+      sandbox.write('backups.mjs', sharedFiles()['backups.mjs']!);
+      sandbox.write('cluster.js', filesOf('docs/guide/orms.md')['cluster.js']!);
+      sandbox.write(
+        'old.sql',
+        "BEGIN; CREATE TABLE seats (id); INSERT INTO seats VALUES ('7A'); COMMIT;",
+      );
+      sandbox.write(
+        'main.js',
+        `import { database } from 'kontiki/sqlite';
       import { backupsOf } from './backups.mjs';
       import { node } from './cluster.js';
       await node.ready;
       console.log((await database(node).get('SELECT id FROM seats')).id);
       await backupsOf('blog').store.save(await node.backup());
       await node.close();`,
-    );
-    const run = (variables: object, ...args: string[]) => {
-      const location = { BACKUP_BUCKET: bucket, BACKUP_DIR: 'missing', ...variablesOf(minio) };
-      const env = { KONTIKI_ONE_MACHINE: 'true', ...location, ...variables };
-      const child = spawn(process.execPath, args, { cwd: sandbox.folder, env });
-      const program = new RunningProgram(child);
-      onTestFinished(() => program.kill());
-      return program.ended();
-    };
-    expect(await run({ DATA_DIR: 'first', IMPORT_FROM: 'old.sql' }, 'main.js')).toBe('7A\n');
-    expect(await run({ DATA_DIR: 'second', IMPORT_FROM: '' }, 'main.js')).toBe('7A\n');
-    const list = [resolve('dist/cli/main.js'), 'backup', 'list', `s3://${bucket}/blog`];
-    expect(await run({}, ...list)).toContain('ok,chosen');
-  },
-  120_000,
-);
+      );
+      const run = (variables: object, ...args: string[]) => {
+        const location = { BACKUP_BUCKET: bucket, BACKUP_DIR: 'missing', ...variablesOf(minio) };
+        const env = { KONTIKI_ONE_MACHINE: 'true', ...location, ...variables };
+        const child = spawn(process.execPath, args, { cwd: sandbox.folder, env });
+        const program = new RunningProgram(child);
+        onTestFinished(() => program.kill());
+        return program.ended();
+      };
+      expect(await run({ DATA_DIR: 'first', IMPORT_FROM: 'old.sql' }, 'main.js')).toBe('7A\n');
+      expect(await run({ DATA_DIR: 'second', IMPORT_FROM: '' }, 'main.js')).toBe('7A\n');
+      const list = [resolve('dist/cli/main.js'), 'backup', 'list', `s3://${bucket}/blog`];
+      expect(await run({}, ...list)).toContain('ok,chosen');
+    },
+    120_000,
+  );

@@ -8,7 +8,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFailed, test } from 'vitest';
 import { seededRandom } from '../../../../src/verify/testing/virtual-clock.ts';
 import { until } from '../../../support/process-wait.ts';
-import { sampledInCi } from '../../../support/proof.ts';
 import { BackedUpCluster, DAY, shiftClock } from './cluster.ts';
 
 /** The table has no key, so that the test also depends on row ids. */
@@ -265,9 +264,7 @@ function forkRecordsIn({ location }: BackedUpCluster): number {
 }
 
 const chosen = process.env['KONTIKI_SEED'];
-const seeds = chosen
-  ? [Number.parseInt(chosen, 10)]
-  : sampledInCi([1, 2, 3, 4, 5, 6], seed => seed === 1);
+const seeds = chosen ? [Number.parseInt(chosen, 10)] : [1, 2, 3, 4, 5, 6];
 
 test.each(seeds)(
   'seed %i: random points have exactly their rows',

@@ -18,7 +18,7 @@ const SEEDS = { core: 24, kv: 8, node: 8, production: 6 };
 /** These depend on V8's flags, and on `node:ffi`, which is experimental. */
 const NATIVE_TESTS = [
   'src/cli/serve/gc-tuning.test.ts',
-  'test/library/run/folder/epochs.long.test.ts',
+  'test/library/run/folder/epochs.waiting.test.ts',
 ];
 const BASE_PORT = 24790;
 const SERVE_MS = 30_000;

@@ -18,8 +18,8 @@ export const MACHINE_NEEDS: Readonly<Record<string, string>> = {
   'src/etcd/server/network/listen.test.ts': 'IPv6',
   'test/core/conformance/private-secret.long.test.ts': 'root',
   'test/library/run/folder/cuts.long.test.ts': 'the right to mount, and a disk for temporary files',
-  'test/library/run/folder/epochs.long.test.ts': 'a disk for temporary files',
-  'test/library/run/ports.long.test.ts': 'network namespaces',
+  'test/library/run/folder/epochs.waiting.test.ts': 'a disk for temporary files',
+  'test/library/run/ports.waiting.test.ts': 'network namespaces',
   'test/library/run/process-group.long.test.ts': 'process namespaces',
   'test/platforms/runtime/bare-root.long.test.ts': 'process namespaces',
 };

@@ -1,4 +1,4 @@
-// Rule `tcp-gate`: the ports of --tcp at an active node and a standby, with the real gate. ports.long.test.ts has real launchers.
+// Rule `tcp-gate`: the ports of --tcp at an active node and a standby, with the real gate. ports.waiting.test.ts has real launchers.
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

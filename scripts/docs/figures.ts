@@ -6,22 +6,9 @@ const SOURCE = 'bench/README.md';
 
 /** The README's rows, which the page on performance has too: their label, that in Chinese, and that in the source. */
 const HEADLINES = [
-  [
-    'a page of ten queries, idle replicas',
-    '十次查询的页面，副本空闲',
-    'without `thread`: page, without a scope',
-  ],
-  [
-    'a page of ten queries, replicas 40 % busy',
-    '十次查询的页面，副本 40 % 繁忙',
-    'without `thread`: page, without a scope, busy',
-  ],
-  [
-    'a page, 40 % busy, with `thread` and `withRequest()`',
-    '同上，使用 `thread` 和 `withRequest()`',
-    'page, in a scope, busy',
-  ],
-  ['one insert, idle replicas', '单条插入，副本空闲', 'without `thread`: insert, without a scope'],
+  ['a page of ten queries, idle replicas', '十次查询的页面，副本空闲', 'page, idle'],
+  ['a page of ten queries, replicas 40 % busy', '十次查询的页面，副本 40 % 繁忙', 'page, busy'],
+  ['one insert, idle replicas', '单条插入，副本空闲', 'insert, idle'],
   [
     'a page over HTTP under `kontiki run`',
     '`kontiki run` 下的 HTTP 页面',
@@ -44,47 +31,31 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'README.zh-CN.md': headlinesIn(1),
   'docs/reference/performance.md': {
     ...headlinesIn(0),
-    'all requests': 'all requests, in a scope, busy',
-    'one insert': 'insert, in a scope, busy',
-    'a transaction of four statements': 'transaction, in a scope, busy',
+    'a transaction of four statements, idle replicas': 'transaction, idle',
     "Drizzle's transactions a second, on three nodes": 'transactions, 64 callers on three nodes',
     '[named commands](../guide/sqlite-commands.md) a second, at the leader': '64 callers',
     'operations a second in a workload like that of Kubernetes':
       'Kubernetes mix, operations a second',
     'puts a second, 1 client': 'puts a second, 1 client',
-    'a put of 1 client': '1,000,000 keys: a put of 1 client, median ms',
     'a page of 500 keys at a past revision':
       '1,000,000 keys: a page of 500 at a past revision, median ms',
-    "the database's file": "1,000,000 keys: the database's file, MB",
     'commands a second, from 1,024 sessions': '1,024 sessions with 1 in flight each',
     'locks a second through `joinCluster()` with PostgreSQL': '`joined`: locks a second',
     'locks a second on nodes with disks': 'leader: locks a second, 256 names',
     'median delay of 1,000 jobs that are due together':
       '1,000 due together, first time: median lateness, ms',
-    'the same in processes that have run 5,000 jobs':
-      'the same after 5,000 jobs: median lateness, ms',
     'jobs stored a second with PostgreSQL, 64 callers': '64 callers: jobs a second',
-    "a web request's transaction with `thread`, on idle replicas": 'transaction, in a scope',
-    "a web request's insert without `thread`, 60 % busy":
-      'without `thread`: insert, in a scope, 60 % busy',
-    "a web request's insert with nodes 2 ms apart, without `thread`, 60 % busy":
-      '2 ms apart: insert, in a scope, 60 % busy',
     'transactions a second that `await` something for 2 ms':
       'transactions with an `await` of 2 ms, 64 callers',
     "Drizzle's transactions a second, 1 caller on each node": 'transactions, 1 caller on each node',
-    'a named command of 1 caller, 99th percentile': 'with 1 caller',
     "puts a second of 1 client, in a server's first five seconds":
       'puts a second, 1 client, first five seconds',
     "memory of the server's leader": 'resident memory of the leader after that, MB',
-    'the slowest page of a list of 100,000 keys': '100,000 keys: the slowest page, ms',
     'a new member catches up with a million keys':
       '1,000,000 keys: a new member catches up, seconds',
     'map writes a second, 1,024 in flight': 'map writes a second, 1,024 in flight',
     'one lock and its release, through `joinCluster()`': '`joined`: lock and release, ms',
-    'median delay of 1,000 jobs, through `joinCluster()`':
-      'through `joinCluster()` with PostgreSQL: first time, median, ms',
     'processor time of an idle service with jobs, as a share of a core': 'at rest, % of a core',
-    'jobs stored a second with PostgreSQL, 1 caller': '1 caller: jobs a second',
     "SQLite: the leader's process crashes": 'SQLite: the leader crashes',
     'SQLite: the leader freezes in a transaction': 'the leader freezes in a transaction',
     'pages a second, 64 clients': 'a page of ten queries, 64 clients, a second',
@@ -93,13 +64,12 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     '20 MB': '20 MB: from SIGKILL to the next answer',
     '2 GB': '2 GB: from SIGKILL to the next answer',
     'transactions that only run SQL': 'transactions, 64 callers on three replicas',
-    'reads of one row': 'point reads, 64 callers on three replicas',
-    'idle replicas': 'all requests, in a scope',
-    'idle replicas, without `thread`': 'without `thread`: all requests, in a scope',
-    '40 % busy, without `withRequest()`': 'all requests, without a scope, busy',
-    '40 % busy, with the defaults': 'without `thread`: all requests, without a scope, busy',
-    '60 % busy': 'all requests, in a scope, 60 % busy',
-    '60 % busy, without `thread`': 'without `thread`: all requests, in a scope, 60 % busy',
+    'reads of one row, one after another': 'point reads, 64 callers on three replicas',
+    'idle replicas': 'all requests, idle',
+    '40 % busy': 'all requests, busy',
+    '60 % busy, with `withRequest()`': '60 % busy: all requests',
+    'idle replicas, with `leaseReads: true`': '`leaseReads: true`: all requests, idle',
+    '40 % busy, with `leaseReads: true`': '`leaseReads: true`: all requests, busy',
   },
 };
 
